@@ -12,6 +12,7 @@
 #include "os/process.hpp"
 #include "os/server_processes.hpp"
 #include "postgres/conninfo.hpp"
+#include "postgres/session_setup.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -175,11 +176,18 @@ Result<void> stop_server(const HostServer& server) {
     return {};
 }
 
+Invocation psql_invocation(const std::string& bin_dir, const std::vector<std::string>& login, const std::string& sql) {
+    const std::string psql = bin_dir.empty() ? "psql" : bin_dir + "/psql";
+    auto invocation = program({psql, "-XAtq", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-f", "-"});
+    invocation.argv.insert(invocation.argv.end(), login.begin(), login.end());
+    // \gset keeps the result of the set-up out of the output.
+    invocation.input = fmt::format("{} \\gset setup_\n{}", postgres::session_setup, sql);
+    return invocation;
+}
+
 Result<std::string> ask(const HostServer& server, const std::string& database, const std::string& sql) {
-    auto psql = program({server.bin_dir + "/psql", "-XAtq", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-h",
-                         server.socket_dir, "-p", server.port, "-d", database, "-f", "-"},
-                        server.owner);
-    psql.input = sql;
+    auto psql = psql_invocation(server.bin_dir, {"-h", server.socket_dir, "-p", server.port, "-d", database}, sql);
+    if (is_superuser()) psql.run_as = server.owner;
     return output_of(std::move(psql));
 }
 

@@ -27,6 +27,10 @@ Result<void> create_server(const HostServer& server);
 Result<void> start_server(const HostServer& server);
 Result<void> stop_server(const HostServer& server);
 
+// The only way to run psql: `sql` follows the set-up that all of pgcm's sessions share. A script that uses \connect
+// must clear search_path again. `login` holds connection options. With an empty `bin_dir`, psql is searched in PATH.
+Invocation psql_invocation(const std::string& bin_dir, const std::vector<std::string>& login, const std::string& sql);
+
 // As its superuser, over its socket. What the statements print, one row a line, with a tab between the columns. The
 // text goes over standard input, where no other user sees it.
 Result<std::string> ask(const HostServer& server, const std::string& database, const std::string& sql);

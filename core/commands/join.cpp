@@ -63,24 +63,11 @@ class Join {
 
   private:
     Result<void> ask_cluster() {
-        Invocation psql;
-        psql.argv = {"psql",
-                     "-XAtq",
-                     "-F",
-                     "\t",
-                     "-h",
-                     host_,
-                     "-p",
-                     port_,
-                     "-U",
-                     std::string{invited_role},
-                     "-d",
-                     "postgres",
-                     "-c",
-                     fmt::format("SELECT current_setting('{}'), host(inet_client_addr()), current_setting('port')",
-                                 invitation_setting)};
+        auto psql = psql_invocation(
+            "", {"-h", host_, "-p", port_, "-U", std::string{invited_role}, "-d", "postgres"},
+            fmt::format("SELECT current_setting('{}'), host(inet_client_addr()), current_setting('port');",
+                        invitation_setting));
         psql.environment = {{"PGPASSWORD", password_of(code_)}, {"PGCONNECT_TIMEOUT", "10"}};
-        psql.c_locale = true;
         const auto told = output_of(std::move(psql));
         const auto again = "`pgcm init` on a host of the cluster prints a new line to join with";
         if (!told && told.error().what.find("authentication failed") != std::string::npos)

@@ -9,6 +9,7 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include "postgres/session_line.hpp"
+#include "postgres/session_setup.hpp"
 
 namespace pgcm::postgres {
 
@@ -208,14 +209,11 @@ asio::awaitable<Answer<void>> Session::start(Conninfo conninfo, milliseconds tim
     co_return Answer<void>{};
 }
 
-// Whoever may create in schema public could otherwise put a function there that fits a call of ours better than
-// PostgreSQL's own does, and it would run with the rights of our role (CVE-2018-1058). One statement, since replication
-// sessions took no two at once before 14.2, 13.6 and 12.10.
 // A pooler tells a process of its own invention, for it cannot know yet which of the server's will answer.
 asio::awaitable<Answer<void>> Session::meet_server() {
     const int told = PQbackendPID(connection_.get());
-    const auto tables =
-        co_await run("SELECT pg_catalog.pg_backend_pid(), pg_catalog.set_config('search_path', '', false)");
+    std::string setup{session_setup};
+    const auto tables = co_await run(std::move(setup));
     if (!tables) co_return tl::unexpected(tables.error());
     if (!tables->empty() && tables->back().single() == std::to_string(told)) co_return Answer<void>{};
     co_return tl::unexpected(
