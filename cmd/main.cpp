@@ -87,8 +87,12 @@ int run(int argc, char** argv) {
 
 int main(int argc, char** argv) {
     pgcm::prepare_process();
-    // The program calls itself for the guard: no command for people.
+    // The guard and the systemd unit have commands of their own, which are not for users.
     const std::string_view command = argc > 1 ? argv[1] : "";
     if (command == pgcm::guard_command) return pgcm::run_guard({argv + 2, static_cast<std::size_t>(argc - 2)});
+    if (command == "internal-host-shutdown") {
+        const auto code = pgcm::cmd::stop_servers_at_host_shutdown();
+        return code ? *code : pgcm::cmd::report(code.error(), {});
+    }
     return pgcm::cmd::run(argc, argv);
 }

@@ -87,6 +87,9 @@ struct WatchFlags {
 // The agent, until it is told to end.
 Result<int> watch(const Options& options, const WatchFlags& flags = {});
 
+// Does nothing unless the host is shutting down.
+Result<int> stop_servers_at_host_shutdown();
+
 // "there are p1, p2": for a hint.
 std::string names_of(const config::Config& config, bool witnesses);
 

@@ -6,7 +6,9 @@
 #include "config/lookup.hpp"
 #include "exit.hpp"
 #include "options.hpp"
+#include "os/host_shutdown.hpp"
 #include "os/service_manager.hpp"
+#include "server/shutdown.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -18,6 +20,20 @@ Result<std::vector<std::string>> words_of_service(const std::string& name, const
     std::error_code error;
     const auto file = std::filesystem::absolute(config->path, error);
     return std::vector<std::string>{"service", "run", "--name", name, "--config", file.string()};
+}
+
+// The server outlives the agent, except when the host shuts down.
+Result<int> watch_as_service(const Options& options) {
+    // Read now, because the file may be invalid by then.
+    const auto config = options.configuration(true);
+    if (!config) return fail(config.error());
+
+    auto ended = watch(options);
+    if (!config->server.managed || !host_is_shutting_down().value_or(false)) return ended;
+
+    const auto stopped = server::stop_with_host({ServedDirectory{config->server.data_dir}}, options.clock);
+    if (!stopped) return fail(stopped.error());
+    return ended;
 }
 
 int exit_of_agent(const Result<int>& ended) {
@@ -51,7 +67,7 @@ Command add_service(CLI::App& app, Options& options) {
                 } else if (remove->parsed()) {
                     did = remove_service(*name);
                 } else {
-                    return run_service(*name, [&] { return exit_of_agent(watch(options)); });
+                    return run_service(*name, [&] { return exit_of_agent(watch_as_service(options)); });
                 }
                 if (!did) return fail(did.error());
                 return done;

@@ -8,6 +8,7 @@
 #include "config/load.hpp"
 #include "config/values.hpp"
 #include "os/files.hpp"
+#include "os/host_shutdown.hpp"
 #include "postgres/conninfo.hpp"
 #include "postgres/session.hpp"
 
@@ -72,6 +73,7 @@ class Init {
             if (auto looked = look(); !looked) return fail(looked.error());
         if (request_.agree && !request_.dry_run)
             if (auto agreed = request_.agree(plan()); !agreed) return fail(agreed.error());
+        if (!request_.dry_run) enter_server_scope();
         if (auto ready = prepare_server(); !ready) return fail(ready.error());
         if (auto ready = prepare_host(); !ready) return fail(ready.error());
         if (auto invited =

@@ -7,6 +7,7 @@
 #include "config/load.hpp"
 #include "config/values.hpp"
 #include "os/files.hpp"
+#include "os/host_shutdown.hpp"
 #include "os/process.hpp"
 #include "output/json.hpp"
 #include "postgres/conninfo.hpp"
@@ -56,6 +57,7 @@ class Join {
         if (auto place = look_at_place(); !place) return fail(place.error());
         if (request_.agree && !request_.dry_run)
             if (auto agreed = request_.agree(plan()); !agreed) return fail(agreed.error());
+        if (!request_.dry_run) enter_server_scope();
         if (auto ready = prepare(); !ready) return fail(ready.error());
         if (auto member = become_member(); !member) return fail(member.error());
         return std::move(steps_.done);

@@ -6,7 +6,6 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <csignal>
 #include <sstream>
 
 #include "os/process.hpp"
@@ -14,7 +13,6 @@
 namespace pgcm::server {
 namespace {
 
-constexpr auto signal_again = 100ms;
 constexpr auto command_grace = 2s;
 
 // The line that tells why a server ended: the last FATAL or PANIC, or else the last one.
@@ -38,11 +36,7 @@ asio::awaitable<void> pause_for(milliseconds duration) {
 }
 
 LocalServer::LocalServer(DataDirectory& data, Placeholders placeholders)
-    : data_(data), placeholders_(std::move(placeholders)) {}
-
-std::vector<int> LocalServer::processes() const {
-    return server_processes(data_.directory());
-}
+    : data_(data), placeholders_(std::move(placeholders)), shutdown_(data.directory(), data.clock()) {}
 
 asio::awaitable<Result<int>> LocalServer::start(bool as_is, milliseconds timeout) {
     reap_ended();
@@ -127,7 +121,7 @@ asio::awaitable<Result<int>> LocalServer::start_by_command(milliseconds timeout)
     const auto outcome = co_await run(invocation);
     if (!outcome) co_return fail(outcome.error());
     if (!outcome->ok()) co_return fail(co_await early_end(to_error(*outcome, invocation)));
-    const auto running = processes();
+    const auto running = server_processes(data_.directory());
     co_return postmaster_among(running).value_or(0);
 }
 
@@ -140,26 +134,9 @@ asio::awaitable<Error> LocalServer::early_end(Error error) {
     co_return error;
 }
 
-// True only when it is known; buries what ended.
-bool LocalServer::gone() const {
-    reap_ended();
-    return server_is_gone(data_.directory());
-}
-
-// SIGINT, but only to a postmaster that is one for certain, having children. To an orphaned backend it would mean that
-// its wait for a standby is cancelled, and the commit acknowledged.
-void LocalServer::shut_down_fast() const {
-    const auto running = processes();
-    const auto postmaster = postmaster_among(running);
-    if (postmaster && running.size() > 1)
-        signal_server_process(*postmaster, data_.directory(), SIGINT);
-    else
-        quit_server(running, data_.directory());
-}
-
 asio::awaitable<Result<void>> LocalServer::stop(StopMode mode, milliseconds timeout) {
     const auto third = timeout / 3;
-    const bool out_of_sight = gone();
+    const bool out_of_sight = shutdown_.gone();
     if (!settings().commands.stop.empty() && (mode == StopMode::fast || out_of_sight)) {
         const auto now = data_.clock().now();
         const auto done = co_await stop_by_command(now + third, now + 2 * third, command_grace);
@@ -167,50 +144,13 @@ asio::awaitable<Result<void>> LocalServer::stop(StopMode mode, milliseconds time
         if (done && co_await wait_gone(third)) co_return Result<void>{};
     }
     const auto immediate_at = data_.clock().now() + (mode == StopMode::fast ? third : 0ms);
-    co_return co_await bring_down(immediate_at, immediate_at + third, immediate_at + 2 * third);
+    co_return co_await shutdown_.bring_down(immediate_at, immediate_at + third, immediate_at + 2 * third);
 }
 
 asio::awaitable<Result<void>> LocalServer::fence(BootTime immediate_at, BootTime kill_at, BootTime give_up_at) {
-    const bool container = !settings().commands.stop.empty() && gone();
+    const bool container = !settings().commands.stop.empty() && shutdown_.gone();
     if (container) co_return co_await stop_by_command(give_up_at, give_up_at, 0ms);
-    co_return co_await bring_down(immediate_at, kill_at, give_up_at);
-}
-
-// All that is done is repeated: a postmaster may have forked, or left orphans, in between.
-asio::awaitable<Result<void>> LocalServer::bring_down(BootTime immediate_at, BootTime kill_at, BootTime give_up_at) {
-    for (bool tried = false; !gone(); tried = true) {
-        const auto now = data_.clock().now();
-        if (tried && now >= give_up_at) {
-            const auto left = processes();
-            co_return fail(ErrorCode::timeout,
-                           left.empty() ? std::string{"it cannot be seen whether a process of the server is left"}
-                                        : fmt::format("{} processes of the server are left in spite of all signals, "
-                                                      "one is {}",
-                                                      left.size(), left.front()),
-                           "pgcm must run as root or as the server's user; a process in state D waits for a disk");
-        }
-        if (now >= kill_at)
-            kill_server(processes(), data_.directory());
-        else if (now >= immediate_at)
-            quit_server(processes(), data_.directory());
-        else
-            shut_down_fast();
-        auto limit = now + signal_again;
-        for (const auto deadline : {immediate_at, kill_at, give_up_at})
-            if (deadline > now) limit = std::min(limit, deadline);
-        co_await one_ends_before(limit);
-    }
-    co_return Result<void>{};
-}
-
-// A process of the server ends (as a rule its postmaster, the last one), or that time comes.
-asio::awaitable<void> LocalServer::one_ends_before(BootTime limit) {
-    const auto running = processes();
-    const auto left = limit - data_.clock().now();
-    if (running.empty())
-        co_await pause_for(to_ms(std::min<nanoseconds>(left, look_interval)));
-    else
-        co_await wait_for_end(running.front(), left);
+    co_return co_await shutdown_.bring_down(immediate_at, kill_at, give_up_at);
 }
 
 // A command that fails because nothing was left to stop is no failure.
@@ -237,13 +177,7 @@ asio::awaitable<Result<void>> LocalServer::stop_by_command(BootTime deadline, Bo
 }
 
 asio::awaitable<bool> LocalServer::wait_gone(milliseconds timeout) {
-    const auto deadline = data_.clock().now() + timeout;
-    for (;;) {
-        if (gone()) co_return true;
-        const auto now = data_.clock().now();
-        if (now >= deadline) co_return false;
-        co_await one_ends_before(std::min(deadline, now + signal_again));
-    }
+    return shutdown_.wait_gone(timeout);
 }
 
 asio::awaitable<Result<Process>> LocalServer::status(milliseconds timeout) {

@@ -3,6 +3,7 @@
 
 #include "os/invocation.hpp"
 #include "server/data_directory/data_directory_child.hpp"
+#include "server/shutdown.hpp"
 
 namespace pgcm::server {
 
@@ -55,15 +56,11 @@ class LocalServer {
     asio::awaitable<Result<int>> start_by_command(milliseconds timeout);
     // The command ends by `deadline`. After one that failed, it is known by `known_by` whether the server runs.
     asio::awaitable<Result<void>> stop_by_command(BootTime deadline, BootTime known_by, milliseconds grace);
-    asio::awaitable<Result<void>> bring_down(BootTime immediate_at, BootTime kill_at, BootTime give_up_at);
-    asio::awaitable<void> one_ends_before(BootTime limit);
     asio::awaitable<Error> early_end(Error error);
-    std::vector<int> processes() const;
-    bool gone() const;
-    void shut_down_fast() const;
 
     DataDirectory& data_;
     Placeholders placeholders_;
+    Shutdown shutdown_;
 };
 
 // Between two looks at what a server makes of an order; the brief one where all wait for it.

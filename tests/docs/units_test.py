@@ -38,31 +38,5 @@ class Units(unittest.TestCase):
             self.assertIn("\nKillMode=process\n", told.read(f"packaging/systemd/{name}"))
 
 
-class StopAtShutdown(unittest.TestCase):
-    """ExecStopPost, with a systemctl of our own."""
-
-    def run_with(self, state):
-        unit = told.read("packaging/systemd/pgcm-watch.service").replace("\\\n", " ")
-        script = re.search(r"^ExecStopPost=\+-/bin/sh -c '(.*)'$", unit, re.M).group(1)
-        script = script.replace("%n", "pgcm-watch.service").replace("$$", "$")
-        with tempfile.TemporaryDirectory() as folder:
-            calls = pathlib.Path(folder) / "calls"
-            fake = pathlib.Path(folder) / "systemctl"
-            fake.write_text(f'#!/bin/sh\necho "$*" >>"{calls}"\n'
-                            f'case "$1" in is-system-running) echo {state} ;; show) echo /no/such/group ;; esac\n')
-            fake.chmod(0o755)
-            environment = {**told.BARE, "PATH": f"{folder}:/usr/bin:/bin"}
-            done = told.run("/bin/sh", "-c", script, env=environment)
-            return done.returncode, calls.read_text().splitlines()
-
-    def test_a_running_system_leaves_the_server_alone(self):
-        self.assertEqual(self.run_with("running"), (0, ["is-system-running"]))
-
-    def test_a_stopping_system_stops_it_fast(self):
-        code, calls = self.run_with("stopping")
-        self.assertEqual(code, 0)
-        self.assertEqual(calls[:2], ["is-system-running", "kill --signal=INT pgcm-watch.service"])
-
-
 if __name__ == "__main__":
     unittest.main()

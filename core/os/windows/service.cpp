@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <atomic>
 #include <csignal>
 #include <thread>
 
 #include "os/host.hpp"
+#include "os/host_shutdown.hpp"
 #include "os/service_manager.hpp"
 #include "system.hpp"
 
@@ -56,6 +58,7 @@ struct Running {
     int code = 0;
 };
 Running* running = nullptr;
+std::atomic<bool> shutdown_announced{false};
 
 void tell(DWORD state, DWORD code = 0) {
     if (running == nullptr || running->handle == nullptr) return;
@@ -63,18 +66,19 @@ void tell(DWORD state, DWORD code = 0) {
     status.dwServiceType = SERVICE_WIN32_OWN_PROCESS;
     status.dwCurrentState = state;
     status.dwControlsAccepted =
-        state == SERVICE_RUNNING ? SERVICE_ACCEPT_STOP | SERVICE_ACCEPT_SHUTDOWN | SERVICE_ACCEPT_PARAMCHANGE : 0;
+        state == SERVICE_RUNNING ? SERVICE_ACCEPT_STOP | SERVICE_ACCEPT_PRESHUTDOWN | SERVICE_ACCEPT_PARAMCHANGE : 0;
     status.dwWin32ExitCode = code == 0 ? NO_ERROR : ERROR_SERVICE_SPECIFIC_ERROR;
     status.dwServiceSpecificExitCode = code;
-    status.dwWaitHint = 60'000;
+    status.dwWaitHint = static_cast<DWORD>(host_shutdown_timeout.count());
     ::SetServiceStatus(running->handle, &status);
 }
 
 DWORD WINAPI obey(DWORD control, DWORD /*event*/, void* /*data*/, void* /*context*/) {
     constexpr int reload = 1;
     switch (control) {
-        case SERVICE_CONTROL_STOP:
-        case SERVICE_CONTROL_SHUTDOWN: raise_signal(SIGTERM); return NO_ERROR;
+        // The shutdown itself would be too late: every backend takes CTRL_SHUTDOWN_EVENT for SIGINT (FACTS.md 35).
+        case SERVICE_CONTROL_PRESHUTDOWN: shutdown_announced = true; [[fallthrough]];
+        case SERVICE_CONTROL_STOP: raise_signal(SIGTERM); return NO_ERROR;
         case SERVICE_CONTROL_PARAMCHANGE: raise_signal(reload); return NO_ERROR;
         case SERVICE_CONTROL_INTERROGATE: return NO_ERROR;
         default: return ERROR_CALL_NOT_IMPLEMENTED;
@@ -110,6 +114,8 @@ Result<void> install_service(const std::string& name, const std::vector<std::str
     failures.cActions = 3;
     failures.lpsaActions = again;
     ::ChangeServiceConfig2A(service.get(), SERVICE_CONFIG_FAILURE_ACTIONS, &failures);
+    SERVICE_PRESHUTDOWN_INFO preshutdown{static_cast<DWORD>(host_shutdown_timeout.count())};
+    ::ChangeServiceConfig2A(service.get(), SERVICE_CONFIG_PRESHUTDOWN_INFO, &preshutdown);
     const auto key = R"(SYSTEM\CurrentControlSet\Services\EventLog\Application\)" + name;
     // That program of Windows has a message of number 1 to 1000 which is just the text it is given.
     constexpr std::string_view messages = R"(%SystemRoot%\System32\EventCreate.exe)";
@@ -161,6 +167,17 @@ Result<int> run_service(const std::string& name, std::function<int()> work) {
     if (!ran) return fail(ErrorCode::usage, "the service manager of Windows starts this", "pgcm service start");
     return service.code;
 }
+
+// --- os/host_shutdown.hpp
+
+Result<bool> host_is_shutting_down() {
+    return shutdown_announced.load();
+}
+// Windows has no units or scopes: the service finds its server through the configuration.
+std::vector<ServedDirectory> servers_of_service() {
+    return {};
+}
+void enter_server_scope() {}
 
 // --- os/service_manager.hpp
 

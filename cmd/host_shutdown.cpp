@@ -1,0 +1,26 @@
+// internal-host-shutdown: ExecStopPost of pgcm-watch.service. It reads no configuration: it runs as root, and it must
+// also work when the file has become invalid since the agent started.
+#include "os/host_shutdown.hpp"
+
+#include "exit.hpp"
+#include "options.hpp"
+#include "server/shutdown.hpp"
+
+namespace pgcm::cmd {
+
+Result<int> stop_servers_at_host_shutdown() {
+    const auto shutting_down = host_is_shutting_down();
+    if (!shutting_down)
+        return fail("could not determine whether the host is shutting down: " + shutting_down.error().what);
+    if (!*shutting_down) return done;
+
+    const auto servers = servers_of_service();
+    for (const auto& directory : servers)
+        (void)print("the host is shutting down: stopping the server in " + directory.path);
+
+    const auto stopped = server::stop_with_host(servers, SystemClock{});
+    if (!stopped) return fail(stopped.error());
+    return done;
+}
+
+}  // namespace pgcm::cmd

@@ -1,0 +1,117 @@
+#include "os/host_shutdown.hpp"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <random>
+#include <thread>
+
+#include "os/clock.hpp"
+#include "os/files.hpp"
+#include "os/host.hpp"
+#include "os/process.hpp"
+
+namespace pgcm {
+namespace {
+
+constexpr std::string_view scope_prefix = "pgcm-server-";
+constexpr auto systemd_timeout = 8s;
+
+// The path of a process in systemd's hierarchy of cgroup v1 or v2; empty when it is unknown.
+std::string control_group(const std::filesystem::path& process) {
+    std::ifstream file{process / "cgroup"};
+    for (std::string line; std::getline(file, line);) {
+        const bool of_systemd = line.starts_with("0::") || line.find(":name=systemd:") != std::string::npos;
+        const auto path = line.find('/');
+        if (of_systemd && path != std::string::npos) return line.substr(path);
+    }
+    return {};
+}
+
+bool is_server_scope(const std::string& group) {
+    return group.starts_with(fmt::format("/system.slice/{}", scope_prefix));
+}
+
+// A name, a D-Bus signature and the value, as busctl(1) takes them.
+using UnitProperty = std::vector<std::string>;
+
+// Asks systemd for a new scope that holds this process: StartTransientUnit in org.freedesktop.systemd1(5).
+bool start_scope(std::vector<UnitProperty> properties) {
+    properties.push_back({"PIDs", "au", "1", std::to_string(::getpid())});
+    properties.push_back({"Description", "s", "PostgreSQL server started by pgcm"});
+    properties.push_back({"TasksMax", "t", std::to_string(UINT64_MAX)});
+    // Units stop in reverse order: first pgcm-watch.service, which stops the server, then the scope, then the network.
+    properties.push_back({"Before", "as", "1", "pgcm-watch.service"});
+    properties.push_back({"After", "as", "1", "network.target"});
+
+    Invocation call;
+    call.timeout = systemd_timeout;
+    const auto add = [&call](const std::vector<std::string>& words) {
+        call.argv.insert(call.argv.end(), words.begin(), words.end());
+    };
+    add({"busctl", "call", "org.freedesktop.systemd1", "/org/freedesktop/systemd1"});
+    add({"org.freedesktop.systemd1.Manager", "StartTransientUnit", "ssa(sv)a(sa(sv))"});
+    add({fmt::format("{}{:08x}.scope", scope_prefix, std::random_device{}()), "fail"});
+    add({std::to_string(properties.size())});
+    for (const auto& property : properties) add(property);
+    add({"0"});  // auxiliary units
+
+    const auto outcome = wait_for(call);
+    return outcome && outcome->ok();
+}
+
+}  // namespace
+
+Result<bool> host_is_shutting_down() {
+    Invocation query;
+    query.argv = {"systemctl", "is-system-running"};
+    query.timeout = systemd_timeout;
+    const auto outcome = wait_for(query);
+    if (!outcome) return fail(outcome.error());
+
+    // The exit status is 1 for every state but "running".
+    if (outcome->output.empty() || outcome->output == "unknown\n") return fail(to_error(*outcome, query));
+    return outcome->output == "stopping\n";
+}
+
+std::vector<ServedDirectory> servers_of_service() {
+    const auto own_group = control_group("/proc/self");
+    if (own_group.empty()) return {};
+
+    std::vector<ServedDirectory> servers;
+    std::error_code ignored;
+    for (const auto& process : std::filesystem::directory_iterator{"/proc", ignored}) {
+        const int pid = std::atoi(process.path().filename().c_str());
+        if (pid <= 0) continue;
+        const auto group = control_group(process.path());
+        if (group != own_group && !is_server_scope(group)) continue;
+        if (std::ranges::any_of(servers, [pid](const auto& known) { return is_server_process(pid, known); })) continue;
+
+        // The link leads to the right directory even when the server has its own mount namespace.
+        const auto link = process.path() / "cwd";
+        ServedDirectory directory{link.string()};
+        directory.path = std::filesystem::read_symlink(link, ignored).string();
+        if (is_server_process(pid, directory)) servers.push_back(std::move(directory));
+    }
+    return servers;
+}
+
+void enter_server_scope() {
+    const auto first_process = read_file("/proc/1/comm");
+    const bool under_systemd = first_process && *first_process == "systemd\n";
+    if (!is_superuser() || !under_systemd) return;
+
+    // Older versions of systemd reject OOMPolicy for a scope; they do not stop it after an OOM kill either.
+    if (!start_scope({{"OOMPolicy", "s", "continue"}}) && !start_scope({})) return;
+
+    // systemd moves the process after it has answered.
+    const SystemClock clock;
+    const auto deadline = clock.now() + systemd_timeout;
+    while (!is_server_scope(control_group("/proc/self")) && clock.now() < deadline) std::this_thread::sleep_for(5ms);
+}
+
+}  // namespace pgcm
