@@ -40,6 +40,11 @@ set_target_properties(pgcm PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DI
 # Starting is most of what a short command costs: libstdc++ as a shared library has 4,000 symbols to be looked up then.
 target_link_options(pgcm PRIVATE $<$<CONFIG:Release>:-static-libstdc++ -Wl,-O1 -Wl,--gc-sections>)
 
+# These run once per command or spend their time waiting for servers; -O2 would only lengthen the build.
+foreach(target pgcm pgcm_commands pgcm_config pgcm_preflight pgcm_server)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+endforeach()
+
 include(cmake/install.cmake)
 include(cmake/package.cmake)
 if(PGCM_TESTS)

@@ -12,6 +12,11 @@ if(CMAKE_UNITY_BUILD)
     target_compile_options(pgcm_options INTERFACE -Wno-subobject-linkage)
 endif()
 
+# GCC compiles a tenth faster when it collects no garbage below 1 GB.
+target_compile_options(pgcm_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
+# No path of the checkout in the program, which also lets ccache serve one checkout from another.
+target_compile_options(pgcm_options INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+
 # The files of the page become part of the program.
 function(pgcm_embed_page)
     set(folder ${PROJECT_SOURCE_DIR}/core/http/page)

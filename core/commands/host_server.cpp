@@ -17,14 +17,14 @@
 namespace pgcm::commands {
 namespace {
 
-constexpr auto patience = std::chrono::minutes{2};
+constexpr auto program_timeout = std::chrono::minutes{2};
 const std::string package_sockets = "/var/run/postgresql";
 
 Invocation program(std::vector<std::string> words, std::string run_as = {}) {
     Invocation invocation;
     invocation.argv = std::move(words);
     invocation.run_as = is_superuser() ? std::move(run_as) : "";
-    invocation.timeout = patience;
+    invocation.timeout = program_timeout;
     invocation.c_locale = true;
     return invocation;
 }

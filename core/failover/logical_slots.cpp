@@ -7,7 +7,7 @@
 namespace pgcm::failover {
 namespace {
 
-void add(std::string& list, const std::string& name) {
+void add_name(std::string& list, const std::string& name) {
     list += (list.empty() ? "" : ", ") + name;
 }
 
@@ -25,7 +25,7 @@ std::string slots_missed(const Observation& primary, const Observation& standby)
     std::string missed;
     for (const auto& name : own_slots(primary)) {
         const auto slot = std::ranges::find(standby.failover_slots, name, &FailoverSlot::name);
-        if (slot == standby.failover_slots.end() || !slot->synced || !slot->ready) add(missed, name);
+        if (slot == standby.failover_slots.end() || !slot->synced || !slot->ready) add_name(missed, name);
     }
     return missed;
 }
@@ -38,7 +38,7 @@ void keep_standby_slots(DecisionContext& context) {
         const auto* standby = node.name == local.node ? nullptr : view.find(node.name);
         const auto slot = slot_name(policy.slot, node.name);
         if (standby != nullptr && standby->primary_slot_name == slot && streams(*standby, local, policy))
-            add(wanted, slot);
+            add_name(wanted, slot);
     }
     const auto& current = *local.synchronized_standby_slots;
     if (wanted == current) return;
@@ -57,7 +57,7 @@ void keep_slots_synced(DecisionContext& context, const Observation& primary) {
     // Of a former primary: in their place no copy can be made.
     std::string stale;
     for (const auto& name : own_slots(local))
-        if (std::ranges::find(theirs, name) != theirs.end()) add(stale, name);
+        if (std::ranges::find(theirs, name) != theirs.end()) add_name(stale, name);
     if (!*local.syncs_slots || !stale.empty()) {
         context.say(Rule::slots_not_synced, local.node, stale.empty() ? Facts{} : Facts{{"slots", stale}});
         context.act(ActionKind::sync_slots, local.node, stale);

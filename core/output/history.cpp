@@ -8,7 +8,7 @@
 namespace pgcm::output {
 namespace {
 
-constexpr std::size_t indent = 20;
+constexpr std::size_t margin_width = 20;
 constexpr std::size_t label_width = 12;
 
 std::string outage(const Incident& incident) {
@@ -81,12 +81,12 @@ class Report {
     }
 
     void entry(const UnreadableLine& damage) {
-        margin_ = std::string(indent, ' ');
+        margin_ = std::string(margin_width, ' ');
         line("damaged", fmt::format("line {} of the journal: {}", damage.line, printable(damage.what)), Paint::warn);
     }
 
     void incident(const Incident& over) {
-        margin_ = std::string(indent, ' ');
+        margin_ = std::string(margin_width, ' ');
         line("outage", outage(over), Paint::bold);
         for (const auto& phase : phases(over))
             line("", fmt::format("{:<12} {:>7}, until {}", phase.name, duration(phase.took), clock_time(phase.until)),
@@ -100,16 +100,16 @@ class Report {
         const auto day = time(at).substr(0, 10);
         if (day != day_) out_ += fmt::format("\n{}\n", painted(day + " UTC", Paint::bold, style_));
         day_ = day;
-        margin_ = fmt::format("{}  {:<{}}", clock_time(at), number, indent - 14);
+        margin_ = fmt::format("{}  {:<{}}", clock_time(at), number, margin_width - 14);
     }
 
     void line(std::string_view label, const std::string& text, Paint paint) {
-        const auto margin = std::exchange(margin_, std::string(indent, ' '));
-        out_ += labelled(label, paint, text, style_, margin, indent + label_width);
+        const auto margin = std::exchange(margin_, std::string(margin_width, ' '));
+        out_ += labelled(label, paint, text, style_, margin, margin_width + label_width);
     }
 
     const Style& style_;
-    std::string out_, day_, margin_ = std::string(indent, ' ');
+    std::string out_, day_, margin_ = std::string(margin_width, ' ');
 };
 
 }  // namespace

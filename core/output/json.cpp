@@ -57,7 +57,7 @@ static void fields(JsonFields& f, History& history) {
 namespace {
 
 // Null where no voter shows a vote.
-Json majority_of(const View& view) {
+Json majority_json(const View& view) {
     const auto voters = view.voters();
     const auto votes = [](const Observation* voter) { return voter->vote.has_value(); };
     if (!view.lease && std::ranges::none_of(voters, votes)) return nullptr;
@@ -123,7 +123,7 @@ std::string status_json(const View& view, const Alerts& alerts, Verdict verdict,
              {"verdict", name_of(verdict)},
              {"primary", serving.size() == 1 ? Json(serving.front()->node.str()) : Json(nullptr)},
              {"alerts", JsonFields::told(alerts)},
-             {"majority", majority_of(view)}};
+             {"majority", majority_json(view)}};
     for (auto& [key, value] : facts.items())
         if (!out.contains(key)) out[key] = std::move(value);
     return print(out, layout);
