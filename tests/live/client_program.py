@@ -2,8 +2,9 @@
 
 The first line of stdin says, as JSON, who the nodes are and how to log in; the program ends when stdin does. Every row
 that a server acknowledged becomes one line on stdout, an array as in clients.Row. One client holds a session to each
-node and tries all the time, so that no node can accept writes unseen; one more lets libpq find the primary, as an
-application does. Times are those of the one monotonic clock that all processes of a machine share.
+node and tries all the time, so that no node can accept writes unseen; further ones let libpq find the primary, as an
+application does. A commit that succeeds with a warning counts as acknowledged, because applications ignore warnings.
+Times are those of the one monotonic clock that all processes of a machine share.
 """
 import itertools
 import json
@@ -45,15 +46,13 @@ def ahead_of_monotonic():
 
 def write(session, client):
     """One row. The server tells when it executed the statement, which is before the commit, and on which timeline."""
-    number, notices = next(numbers), len(session.connection.notices)
+    number = next(numbers)
     sent = time.monotonic()
     executed, segment = session.run(
         f"INSERT INTO written VALUES ({number}) "
         "RETURNING extract(epoch FROM clock_timestamp())::float8, pg_walfile_name(pg_current_wal_lsn())",
         ORDERS["patience"])[0]
     acknowledged = time.monotonic()
-    if len(session.connection.notices) != notices:
-        return  # a cancelled wait for the standby comes with a warning, and is no promise
     executed -= ahead_of_monotonic()
     info = session.connection.info
     row = [number, sent, executed, acknowledged, PORTS[info.host, info.port], int(segment[:8], 16), client]
@@ -70,7 +69,7 @@ def keep_writing(client, places, finds_primary=False):
                 # libpq asks one host after the other, and would spend all patience on a silent one: take turns.
                 first = tries % len(places)
                 more = {"target_session_attrs": "read-write"} if finds_primary else {}
-                session = Session(dsn(places[first:] + places[:first], **more), ORDERS["patience"])
+                session = Session(dsn(places[first:] + places[:first], **more), ORDERS["login_timeout"])
             write(session, client)
         except psycopg2.errors.ReadOnlySqlTransaction:
             if finds_primary:
@@ -101,7 +100,7 @@ def main():
         become(ORDERS["owner"])
     nodes = ORDERS["nodes"]
     threads = [threading.Thread(target=keep_writing, args=(node[0], [node])) for node in nodes]
-    if ORDERS["finder"]:
+    for _ in range(ORDERS["finder"]):
         threads.append(threading.Thread(target=keep_writing, args=("any", nodes, True)))
     for thread in threads:
         thread.start()

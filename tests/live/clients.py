@@ -20,7 +20,9 @@ Reign = namedtuple("Reign", "node timeline since until last_acknowledged rows")
 class Clients:
     """Writes through every node at once for as long as the with-block runs; see client_program.py."""
 
-    def __init__(self, cluster, patience=0.5, finder=True):
+    def __init__(self, cluster, patience=0.5, finder=1, login_timeout=None):
+        """`finder` is the number of clients that look for the primary."""
+        self.login_timeout = login_timeout or patience
         self.cluster, self.patience, self.finder = cluster, patience, finder
         self.rows, self.trouble = [], ""
         self.program = None
@@ -39,7 +41,7 @@ class Clients:
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         orders = {"nodes": [(node.name, node.host, node.port) for node in self.cluster], "owner": self.cluster.owner,
                   "user": "client", "password": password, "first": self.first, "patience": self.patience,
-                  "finder": self.finder}
+                  "finder": self.finder, "login_timeout": self.login_timeout}
         self.program.stdin.write(json.dumps(orders) + "\n")
         self.program.stdin.flush()
         self.readers = [threading.Thread(target=self._read_rows, daemon=True),

@@ -31,10 +31,8 @@ class Writer(threading.Thread):
                 if node not in sessions:
                     sessions[node] = Session(node.superuser, 2.0)
                 session = sessions[node]
-                notices = len(session.connection.notices)
                 session.run(f"INSERT INTO written VALUES ({self.number}, '{node.name}')", self.patience)
-                if len(session.connection.notices) == notices:  # a cancelled wait for the standby comes with a warning
-                    self.rows.append((self.number, began, time.monotonic(), node.name))
+                self.rows.append((self.number, began, time.monotonic(), node.name))
                 self.ending.wait(0.01)
             except psycopg2.errors.ReadOnlySqlTransaction:
                 at += 1
