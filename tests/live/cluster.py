@@ -14,6 +14,7 @@ from pathlib import Path
 
 import psycopg2
 
+from kept_logs import keep_logs
 from processes import end_running, processes_of, run, signal_all
 from waiting import PATIENCE, ask, until
 
@@ -398,7 +399,8 @@ class Cluster:
     # --- the end
 
     def show(self):
-        """For a test that failed."""
+        """For a test that failed: keeps all logs, and prints their ends."""
+        keep_logs(self.base)
         print(f"\n--- roles: {self.roles()}", flush=True)
         for node in self:
             for name, text in (("agent.log", node.log(everything=True)), ("server.log", _text(node.server_log)),

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import tempfile
 import time
+import unittest
 from pathlib import Path
 
 from cluster import CALM_LEASE, PGCM, SOURCE, living, set_key
@@ -349,11 +350,14 @@ class SmallDisk:
         pass
 
     def remove(self):
+        if self not in living:
+            return
         living.remove(self)
         run("umount", self.base).expect(0)
         self.base.rmdir()
 
 
+@unittest.skipUnless(os.geteuid() == 0, "needs root, to mount a small disk")
 class Alone(Scenario):
     """One server on a small disk, with settings that no server with standbys starts with."""
     options = {"nodes": 1, "sync": False}

@@ -26,6 +26,7 @@ play_up() {
 
 tidy_up() {
   local result=$?
+  ((result == 0)) || [[ -z $base ]] || /usr/bin/python3 -B "$here/kept_logs.py" "$base" || true
   [[ -z $place || ! -e $place ]] || play down >&2 || true
   [[ -z $base ]] || rm -rf -- "$base"
   ((result == 0)) || printf 'playground_test: failed\n' >&2

@@ -2,7 +2,7 @@
 import sys
 import unittest
 
-from cluster import Cluster, guard
+from cluster import Cluster, guard, living
 from debian import DebianCluster
 from writer import Writer
 
@@ -34,11 +34,12 @@ class Scenario(unittest.TestCase):
     @classmethod
     def _drop(cls, show):
         cluster, cls.cluster = cls.cluster, None
-        if cluster is None:
-            return
-        if show:
-            cluster.show()
-        cluster.remove()
+        # After a failure also those whose set-up did not finish.
+        dropped = living[::-1] if show else [cluster] if cluster else []
+        for each in dropped:
+            if show:
+                each.show()
+            each.remove()
 
     def host_dies(self, old):
         """Agent and server end at once; returns who was elected, which goes on writing meanwhile."""

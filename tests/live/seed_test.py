@@ -16,6 +16,7 @@ from pathlib import Path
 import psycopg2
 
 from cluster import PGCM, SOURCE
+from kept_logs import KeepsLogs
 from processes import processes_of, run
 from scenario import main
 from waiting import PATIENCE, Session, until
@@ -126,7 +127,10 @@ class Container:
             self.kill()
 
 
-class Seed(unittest.TestCase):
+class Seed(KeepsLogs, unittest.TestCase):
+    def log_folder(self):
+        return self.base
+
     def setUp(self):
         self.base = Path(tempfile.mkdtemp(prefix="pgcm-live-"))
         self.addCleanup(shutil.rmtree, self.base)

@@ -4,16 +4,22 @@
 The images of other projects are made of Debian's packages, and bear their names. All containers are in a network
 namespace of their own, so that the ports of the example are free.
 """
+import concurrent.futures
 import json
 import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
 
 from debian_test import BUILD, SOURCE, fresh_debian, must, run
+
+sys.path.insert(0, str(SOURCE / "tests/live"))
+
+from kept_logs import KeepsLogs  # noqa: E402
 
 LIMITS = '["nofile=10000:10000", "nproc=30000:30000"]'  # no more than a host lets its root have
 OTHERS = {"docker.io/library/haproxy:2.8": ["haproxy", "-f", "/usr/local/etc/haproxy/haproxy.cfg"],
@@ -22,7 +28,13 @@ OTHERS = {"docker.io/library/haproxy:2.8": ["haproxy", "-f", "/usr/local/etc/hap
 COMPOSE = ("docker-compose", "-f", SOURCE / "examples/compose.yaml", "-p", "pgcm")
 
 
-class Image(unittest.TestCase):
+class Image(KeepsLogs, unittest.TestCase):
+    def log_folder(self):
+        volumes = self.folder / "storage/volumes"
+        for name in must("podman", "ps", "--all", "--format", "{{.Names}}").split():
+            (volumes / f"{name}.log").write_text(run("podman", "logs", name).stdout)
+        return volumes
+
     @classmethod
     def setUpClass(cls):
         cls.folder = pathlib.Path(tempfile.mkdtemp(prefix="pgcm-image-"))
@@ -103,6 +115,23 @@ class Image(unittest.TestCase):
         self.inside("podman", "start", f"pgcm_{before}_1")
         self.healthy(asked)
         self.assertNotEqual(self.status(asked)["primary"], before)
+
+    def test_2_the_primary_is_stopped_during_a_commit(self):
+        """A commit that still waits for a standby is not acknowledged."""
+        primary = f"pgcm_{self.status('p2')['primary']}_1"
+        self.until(lambda: self.ask(5000, "SELECT count(*) > 0 FROM pg_stat_replication WHERE sync_state <> 'async'").stdout == "t\n",
+                   30, "a synchronous standby")
+        senders = self.ask(5000, "SELECT pid FROM pg_stat_replication").stdout.split()
+        must("podman", "exec", primary, "sh", "-c", f"kill -STOP {' '.join(senders)}")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            commit = pool.submit(self.ask, 5000, "INSERT INTO kept VALUES (3)")
+            self.until(lambda: self.ask(5000, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'").stdout == "1\n",
+                       20, "a commit that waits")
+            self.inside("podman", "stop", "--time", "60", primary)
+        self.assertNotIn("INSERT 0 1", commit.result().stdout)
+        self.assertIn("terminating connection due to administrator command", commit.result().stdout)
+        self.inside("podman", "start", primary)
+        self.healthy("p2")
 
     def test_3_an_end_stops_the_server(self):
         self.inside("podman", "stop", "--time", "60", "pgcm_p1_1")

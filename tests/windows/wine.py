@@ -12,6 +12,7 @@ import urllib.request
 from pathlib import Path
 
 from postgres import for_windows, must
+from kept_logs import KeepsLogs  # of tests/live, which postgres.py has added to the path
 
 SOURCE = Path(__file__).resolve().parents[2]
 BUILD = SOURCE / "build/windows"
@@ -149,7 +150,10 @@ def processes_with(word):
     return found
 
 
-class OnWindows(unittest.TestCase):
+class OnWindows(KeepsLogs, unittest.TestCase):
+    def log_folder(self):
+        return self.windows.base
+
     @classmethod
     def setUpClass(cls):
         prepare()
