@@ -1,9 +1,8 @@
 """Clusters as people have them: servers made by Debian's pg_createcluster, with its paths and names, the same on every host;
 standbys made by plain `pg_basebackup -R`, which stream as "15/main", all of them, as a role of their own and without slots.
 
-The face is Cluster's: `class X(Crash): options = {"debian": True}` runs the tests of a Scenario on such a cluster. Each host has
-its own mounts, network, processes and /etc/hosts, where its own name leads to 127.0.1.1; what it writes stays in memory, and the
-machine's own clusters are neither seen nor touched. pgcm is installed and runs there as the user postgres. Needs root.
+The face is Cluster's: `class X(Crash): options = {"debian": True}` runs the tests of a Scenario on such a cluster. Each node
+runs on a host of systemd_host.py, where its own name leads to 127.0.1.1, and has pgcm's package. Needs root.
 """
 import ctypes
 import os
@@ -16,16 +15,16 @@ import tempfile
 from pathlib import Path
 
 from cluster import LEASE_TIMING, PGCM, SERVER, SOURCE, TIMING, Cluster, Node, living, set_key
-from hosts import Host
+from host_image import BUILD, package
 from processes import Output, arguments_of, run, signal_all
-from waiting import until
+from systemd_host import Host, inner_pid
 
 VERSION = (subprocess.run([f"{SERVER}/postgres", "--version"], check=True, text=True, capture_output=True).stdout.split()[2].split(".")[0]
-           if SERVER else max((path.name for path in Path("/usr/lib/postgresql").iterdir()), key=float))
+           if SERVER else "15")
+OTHER_SERVER = SERVER and not SERVER.startswith("/usr/lib/postgresql/15/")  # than that of the image
 MAIN = f"{VERSION}/main"
 NETWORK = "10.77.0"
 ROLES = (SOURCE / "examples/least-privilege.sql").read_text()
-SPACES = ("--ipc", "--pid", "--fork", "--mount-proc")
 
 # What an owner changed, in Debian's conf.d; `sets` are added.
 SETTINGS = {"listen_addresses": "*", "wal_log_hints": "on", "wal_keep_size": "64MB", "shared_buffers": "16MB"}
@@ -52,23 +51,30 @@ class DebianNode(Node):
         self.address = f"{NETWORK}.{number}"
         space = f"{cluster.network}-{name}"
         super().__init__(name, {"port": 5432, "socket": "", "http": "127.0.0.1:9889", "netns": space, "host": self.address}, cluster)
-        self.machine = None
-        run("ip", "netns", "add", space).expect(0)
-        for words in (["link", "set", "lo", "up"],
-                      ["link", "add", "eth0", "type", "veth", "peer", "name", name, "netns", f"{cluster.network}-outside"],
-                      ["address", "add", f"{self.address}/24", "dev", "eth0"], ["link", "set", "eth0", "up"]):
-            run("ip", "-n", space, *words).expect(0)
-        run("ip", "-n", f"{cluster.network}-outside", "link", "set", name, "master", "br0", "up").expect(0)
-        self.machine = Host(self, () if cluster.one_machine else SPACES)
-        if SERVER:  # the only one that this host has
-            self.machine.shell(f"rm -r /usr/lib/postgresql/* && mkdir /usr/lib/postgresql/{VERSION} && "
-                               f"ln -s {SERVER} /usr/lib/postgresql/{VERSION}/bin").expect(0)
-        self.mounts = os.readlink(f"/proc/{self.machine.pid}/ns/mnt")
-        root = Path(f"/proc/{self.machine.pid}/root")
+        self.machine = Host(name, self.address, cluster.network, self.dir, cluster.mounts, cluster.overlays)
+        root = self.machine.root
         self.root, self.socket = root, str(root / "run/postgresql")
         self.data, self.conf = root / "var/lib/postgresql" / MAIN, root / "etc/postgresql" / MAIN
         self.server_log = root / f"var/log/postgresql/postgresql-{VERSION}-main.log"
         self.toml, self.state = root / "etc/pgcm/pgcm.toml", root / "var/lib/pgcm"
+
+    def first_boot(self):
+        self.machine.boot()
+        self.postgres_uid = int(self.shell("id -u postgres").expect(0).out)
+        if OTHER_SERVER:  # the only one that this host has
+            self.shell(f"rm -r /usr/lib/postgresql/* && mkdir /usr/lib/postgresql/{VERSION} && "
+                       f"ln -s {SERVER} /usr/lib/postgresql/{VERSION}/bin").expect(0)
+
+    def log(self, everything=False):
+        """Of the agent that the test has started itself, or else of the service."""
+        if self.agent_log.exists():
+            return super().log(everything)
+        return self.machine.journal("--unit=pgcm-watch", "--output=cat")
+
+    def kill_service_and_server(self):
+        """They stay down until the service is started."""
+        signal_all(self.processes(), signal.SIGKILL)
+        self.shell("systemctl stop pgcm-watch").expect(0)
 
     @property
     def superuser(self):
@@ -80,9 +86,7 @@ class DebianNode(Node):
         return self.machine.shell(text, "/", **how)
 
     def in_network(self, *command):
-        """As the user postgres; as root while the host is being made."""
-        if self.machine is None:
-            return super().in_network(*command)
+        """As the user postgres."""
         return [*self.machine.enter, "setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups", "env",
                 "HOME=/var/lib/postgresql", *map(str, command)]
 
@@ -102,11 +106,12 @@ class DebianNode(Node):
                 assert libc.setns(here.fileno(), flag) == 0, os.strerror(ctypes.get_errno())
 
     def processes(self):
-        """Of the host, by its mounts; without those with which the host ends: the first one, and the cat that it waits for."""
+        """Those of the user postgres on the host."""
         found = {}
         for pid, line in arguments_of():
             try:
-                if pid not in (self.machine.pid, self.machine.holder.pid) and line.strip() != "cat" and os.readlink(f"/proc/{pid}/ns/mnt") == self.mounts:
+                on_host = os.path.samefile(f"/proc/{pid}/ns/pid", f"/proc/{self.machine.pid}/ns/pid")
+                if line and on_host and os.stat(f"/proc/{pid}").st_uid == self.postgres_uid:
                     found[pid] = line
             except OSError:
                 continue  # it has ended meanwhile
@@ -115,32 +120,38 @@ class DebianNode(Node):
     def outer_pid(self, pid):
         for outer in self.processes():
             try:
-                lines = Path(f"/proc/{outer}/status").read_text().splitlines()
+                if inner_pid(outer) == pid:
+                    return outer
             except OSError:
                 continue
-            if next(line for line in lines if line.startswith("NSpid:")).split()[-1] == str(pid):
-                return outer
         raise ProcessLookupError(f"no process {pid} on {self.name}")
 
 
 class DebianCluster(Cluster):
-    """`bare` hosts have PostgreSQL and pgcm installed, and no server. `adopted=False` leaves out all that is pgcm's: its role, files and program. With `one_machine` the hosts are containers of one
-    machine, which see each other's processes. `sets_of` has settings that one host alone has: {name: {key: value}}.
+    """`bare` hosts have PostgreSQL and pgcm installed, and no server. `adopted=False` leaves out all that is pgcm's: its role, files and program.
+    All hosts share /srv, and with `checkout` each has a copy of the source tree. `sets_of` has settings that one host alone has: {name: {key: value}}.
     primary_conninfo names a `passfile`, or has the password itself, as pg_basebackup -R writes it for who was asked for it."""
 
-    def __init__(self, nodes=3, sync=True, toml=None, sets=None, lease=False, adopted=True, one_machine=False, sets_of=None,
+    def __init__(self, nodes=3, sync=True, toml=None, sets=None, lease=False, adopted=True, checkout=False, sets_of=None,
                  passfile=False, partitionable=True, bare=False):
         self.base = Path(tempfile.mkdtemp(prefix="pgcm-live-"))
         self.base.chmod(0o755)
         self.dir, self.network = self.base / "cluster", f"pgcm{secrets.token_hex(2)}"
-        self.nodes, self.witnesses, self.lease, self.one_machine = {}, {}, lease, one_machine
+        self.nodes, self.witnesses, self.lease = {}, {}, lease
+        (self.base / "shared").mkdir()
+        self.mounts = [f"--bind={self.base}/shared:/srv"]
+        self.overlays = [SOURCE] if checkout else []
+        if OTHER_SERVER:
+            # A server of servers.py has its libraries beside it.
+            unpacked = SERVER.partition("/usr/lib/postgresql/")[0] or SERVER
+            self.mounts.append(f"--bind-ro={unpacked.removesuffix('/bin')}")
         self.passfile = passfile
         self.owner, self.bin_dir, self.settings, self.agents = "postgres", f"/usr/lib/postgresql/{VERSION}/bin", {}, (PGCM, {})
         self.password = {role: secrets.token_hex(8) for role in ("standby", "pgcm", "replicator")}
         living.append(self)
         outside = f"{self.network}-outside"
         run("ip", "netns", "add", outside).expect(0)
-        for words in (["link", "set", "lo", "up"], ["link", "add", "br0", "type", "bridge"],
+        for words in (["link", "set", "lo", "up"], ["link", "add", "br0", "address", "02:77:00:00:00:fe", "type", "bridge"],
                       ["address", "add", f"{NETWORK}.254/24", "dev", "br0"], ["link", "set", "br0", "up"]):
             run("ip", "-n", outside, *words).expect(0)
         for number in range(1, nodes + 1):
@@ -148,11 +159,10 @@ class DebianCluster(Cluster):
             (self.dir / name).mkdir(parents=True)
             self.nodes[name] = DebianNode(name, number, self)
         for node in self:
+            node.first_boot()
             others = "".join(f"{other.address} {other.name}\n" for other in self if other is not node)
             node.machine.put("/etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {node.name}\n{others}")
         if bare:
-            for node in self:
-                node.agent_log = node.root / "var/log/pgcm-watch.log"
             self.install_pgcm()
             return
         first, *rest = self
@@ -179,10 +189,22 @@ class DebianCluster(Cluster):
                              CREATE ROLE standby REPLICATION LOGIN PASSWORD '{self.password["standby"]}'""")
 
     def install_pgcm(self):
-        """As its package does, as far as a cluster needs it."""
         for node in self:
-            node.shell(f"install -m 0755 {PGCM} /usr/bin/pgcm && install -m 0644 "
-                       f"{SOURCE}/packaging/systemd/pgcm-watch.service /lib/systemd/system").expect(0)
+            node.machine.install(package())
+            if Path(PGCM).resolve() != (BUILD / "pgcm").resolve():
+                shutil.copy(PGCM, node.root / "usr/bin/pgcm")
+
+    def init_and_join(self):
+        """On bare hosts: README's two commands, then access for the tests' own sessions and clients."""
+        first, *others = self
+        line = first.shell("sudo pgcm init --yes").expect(0).out
+        self._psql(first, "CREATE ROLE root SUPERUSER LOGIN")
+        for node in others:
+            node.shell(line).expect(0)
+        for node in self:
+            node.shell(f"echo 'host postgres client {NETWORK}.254/32 scram-sha-256' >>/etc/postgresql/{MAIN}/pg_hba.conf").expect(0)
+            node.sql("SELECT pg_reload_conf()")
+        return self.healthy()
 
     def put_settings(self, node, name, sets):
         """As a file of conf.d; nothing reads it yet."""
@@ -217,8 +239,8 @@ class DebianCluster(Cluster):
             keys = {"sync.mode": '"off"', **keys}
         for key, raw in keys.items():
             text = set_key(text, key, raw)
+        self.install_pgcm()
         for node in self:
-            node.shell(f"install -m 0755 {PGCM} /usr/bin/pgcm && install -d -o postgres -m 0700 /var/lib/pgcm").expect(0)
             node.machine.put("/etc/pgcm/pgcm.toml", text)
             self.allow_pgcm(node)
 
@@ -269,6 +291,11 @@ class DebianCluster(Cluster):
                 "dev", address[one][1], "nud", "permanent").expect(0)
         return Output([verb], 0, "", "")
 
+    def show(self):
+        for node in self:
+            (node.dir / "systemd.log").write_text(node.machine.journal("--output=short-iso-precise"))
+        super().show()
+
     def remove(self):
         """With its last process, nothing is left of a host."""
         if self not in living:
@@ -277,10 +304,7 @@ class DebianCluster(Cluster):
             if node.agent is not None:
                 node.agent.kill()
                 node.agent.wait()
-            if node.machine:
-                node.machine.end()
-                until(lambda: f"the end of {node.processes()}",
-                      lambda: not node.processes() or signal_all(node.processes(), signal.SIGKILL))
+            node.machine.power_off()
         spaces = [path.name for path in Path("/run/netns").glob(f"{self.network}-*")]
         for space in spaces:
             run("ip", "netns", "delete", space).expect(0)

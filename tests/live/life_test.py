@@ -2,8 +2,6 @@
 """What becomes of a cluster in the course of time: nodes that differ, settings that change, copies from backups. Root."""
 import json
 import re
-import shutil
-import tempfile
 
 from newcomer_test import Hosts
 from scenario import main
@@ -124,9 +122,8 @@ class Life(Hosts):
     def test_5_copies_from_backups(self):
         p1, p2, _ = self.cluster
         version = self.cluster.version
-        place = tempfile.mkdtemp(prefix="pgcm-backups-", dir="/srv")  # which the hosts share
-        self.addCleanup(shutil.rmtree, place)
-        shutil.chown(place, "postgres", "postgres")
+        place = "/srv/backups"  # which the hosts share
+        self.sh(p1, f"install -d -o postgres -g postgres {place}")
         for node in (p1, p2):
             node.machine.put("/etc/pgbackrest.conf", BACKREST.format(place=place, version=version))
         for key, value in {"archive_mode": "on", "archive_command": "pgbackrest --stanza=main archive-push %p"}.items():
@@ -144,7 +141,7 @@ class Life(Hosts):
         begun = f"/var/lib/postgresql/{version}/main.pgcm-new/backup.manifest"
         self.sh(p2, f"while ! test -e {begun}; do sleep 0.01; done; sudo systemctl stop pgcm-watch; test -e {begun}")
         self.sh(p2, "sudo systemctl start pgcm-watch")
-        until("pgBackRest goes on", lambda: "pgBackRest goes on with it" in self.sh(p2, "cat /var/log/pgcm-watch.log").out)
+        until("pgBackRest goes on", lambda: "pgBackRest goes on with it" in p2.log())
         self.healthy(p1, "p1", "p2", "p3")
         self.assertEqual(self.sql(p2, "SELECT count(*) FROM kept"), "2")
 
@@ -166,7 +163,7 @@ class Life(Hosts):
         self.sh(p2, "sudo systemctl restart pgcm-watch")
         self.healthy(p1, "p1", "p2", "p3")
         self.agent(p1, "rebuild p2 --yes")
-        self.assertIn("from a standby", self.sh(p2, "cat /var/log/pgcm-watch.log").out)
+        self.assertIn("from a standby", p2.log())
         self.assertEqual(self.sql(p2, "SELECT count(*) FROM kept"), "3")
         self.healthy(p1, "p1", "p2", "p3")
         both = (f"(sudo -u postgres pgcm switchover --yes --to {name} 2>&1; echo {name}: $?)" for name in ("p2", "p3"))

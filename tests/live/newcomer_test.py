@@ -2,10 +2,8 @@
 """From bare Debian hosts to a cluster that fails over: README's commands, as they stand there and as they are printed. Root."""
 import json
 import re
-import signal
 
 from cluster import PGCM
-from processes import signal_all
 from readme_test import inline, section
 from scenario import Scenario, main
 from waiting import until
@@ -77,11 +75,12 @@ class Newcomer(Hosts):
         self.assertEqual({one["node"] for one in found if one["code"] == "hba_clients"}, {"p2", "p3"}, found)
         for secret in re.findall(r":(\w+)$", self.sh(p1, "cat /var/lib/postgresql/.pgpass").out, re.M):
             for place in ("/var/log", "/etc/pgcm", "/var/lib/pgcm"):
-                self.sh(p1, f"grep -r {secret} {place}", 1)
+                self.sh(p1, f"grep -r -f - {place}", 1, stdin=secret)  # the journal records each command line
+            self.assertNotIn(secret, p1.machine.journal())
 
     def test_2_the_primary_is_lost_and_comes_back(self):
         p1, p2, _, _ = self.cluster
-        signal_all(p1.processes(), signal.SIGKILL)
+        p1.kill_service_and_server()
         new = until("another primary", lambda: self.status(p2).get("primary") not in (None, "p1") and self.status(p2)["primary"])
         self.assertEqual(self.sql(self.cluster[new], "SELECT row FROM kept"), "1")
         self.sh(p1, "sudo systemctl start pgcm-watch")
@@ -106,7 +105,7 @@ class Newcomer(Hosts):
         left = [name for name in ("p1", "p2", "p3") if name != gone.name]
         self.sh(stays, inline(section("Start a cluster"), "pgcm remove").replace("pgcm", "sudo -u postgres pgcm").replace("p3", gone.name) + " --yes")
         self.healthy(stays, *left)
-        until("the end of its agent", lambda: gone.shell("kill -0 $(cat /var/run-of-pgcm-watch)").code)
+        until("the end of its agent", lambda: gone.shell("systemctl is-active pgcm-watch").out in ("inactive\n", "failed\n"))
         self.assertIn("no member of the cluster any more", self.agent(gone, "watch", 5).err)
         self.assertEqual(self.sql(self.cluster[primary], f"SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgcm_{gone.name}'"), "0")
         line = self.sh(self.cluster[primary], "sudo pgcm init --yes").out
@@ -117,7 +116,7 @@ class Newcomer(Hosts):
         self.sh(gone, line)
         self.assertIn("main.before-pgcm", self.sh(gone, f"ls /var/lib/postgresql/{self.cluster.version}").out, "nothing is deleted")
         self.healthy(gone, *left, gone.name)
-        told = self.sh(self.cluster[primary], "grep 'seeks the lease' /var/log/pgcm-watch.log | tail -n 1").out
+        told = self.sh(self.cluster[primary], "journalctl -u pgcm-watch | grep 'seeks the lease' | tail -n 1").out
         self.assertRegex(told, r" [0-9.]+ s left", "with the third voter a lease begins, and the primary has its time")
 
     def test_5_what_is_wrong_changes_nothing(self):
@@ -165,7 +164,7 @@ class Newcomer(Hosts):
         primary = self.cluster[self.status(self.cluster["p2"])["primary"]]
         line = self.sh(primary, "sudo pgcm init --yes").out.strip()
         lost = next(node for node in others if node is not primary)
-        signal_all(lost.processes(), signal.SIGKILL)
+        lost.kill_service_and_server()
         started = self.sql(primary, "SELECT pg_postmaster_start_time()")
         line += " --name db4"
         for moment in ("0.3", "0.8", "1.5", "3", "5"):
@@ -193,9 +192,9 @@ class Plain(Hosts):
         for node in (p2, p3):
             self.assertEqual(self.sql(node, "SHOW work_mem"), "12MB")
             self.assertEqual(json.loads(self.agent(node, "settings").out)["settings"], [])
-        signal_all(p1.processes(), signal.SIGKILL)
+        p1.machine.power_off()
         new = until("another primary", lambda: self.status(p2).get("primary") in ("p2", "three") and self.status(p2)["primary"])
-        self.sh(p1, "sudo systemctl start pgcm-watch")
+        p1.machine.boot()
         self.assertEqual(self.healthy(p1, "p1", "p2", "three"), new)
 
 

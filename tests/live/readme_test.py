@@ -3,6 +3,7 @@
 import re
 
 from cluster import SOURCE
+from processes import run
 from scenario import Scenario, main
 from waiting import until
 from writer import Writer
@@ -28,29 +29,32 @@ def inline(text, begin):
 
 
 class Readme(Scenario):
-    options = {"debian": True, "adopted": False, "sets": {"max_slot_wal_keep_size": "1GB"}}  # as step 1 has it
+    options = {"debian": True, "adopted": False, "sets": {"max_slot_wal_keep_size": "1GB"},  # as step 1 has it
+               "checkout": True}
+
+    @classmethod
+    def setUpClass(cls):
+        """The lines that build the package run on this machine: the hosts have no compiler and reach no mirror."""
+        (lines,) = blocks(section("Install"))
+        cls.addClassCleanup(lambda: run("cmake", "-DPGCM_TESTS=ON", SOURCE / "build/release").expect(0))
+        for line in lines[:-1]:
+            run("env", "--chdir", SOURCE, "sh", "-c", line, seconds=600).expect(0)
 
     def setUp(self):
         super().setUp()
         self.hosts = {node.name: node.machine for node in self.cluster}
-        for node in self.cluster:
-            node.agent_log = node.root / "var/log/pgcm-watch.log"
 
     def everywhere(self, line, code=0, folder="/root", **how):
         return [host.shell(line, folder, **how).expect(code) for host in self.hosts.values()]
 
     def install(self, primary):
-        """From the sources on one host; its package on another; `cmake --install` on the third."""
+        """The package on two hosts; `cmake --install` on the third."""
         text = section("Install")
         (lines,) = blocks(text)
         first, second, third = self.hosts.values()
-        for line in lines:
-            first.shell(line, seconds=170).expect(0)  # for a build; where the tests are run there is nothing left to do
-        package = first.node.cluster.base / "package"
-        package.mkdir()
-        first.shell(f"cp build/release/pgcm_*.deb {package}").expect(0)
-        second.shell("sudo apt-get install " + f"{package}/pgcm_*.deb").expect(0)
-        third.shell(inline(text, "sudo cmake --install")).expect(0)
+        for host in (first, second):
+            host.shell(lines[-1], SOURCE).expect(0)
+        third.shell(inline(text, "sudo cmake --install"), SOURCE).expect(0)
         for told in self.everywhere("command -v pgcm && pgcm --version"):
             self.assertRegex(told.out, r"^/usr/bin/pgcm\npgcm \d")
         refused = second.shell("pgcm status").expect(2).err
@@ -60,7 +64,7 @@ class Readme(Scenario):
         text = section("Adopt an existing cluster")
         steps, looks, _ = blocks(text)
         host = self.hosts[primary.name]
-        host.shell("sudo -u postgres " + inline(text, "psql -X -d postgres -f")).expect(0)
+        host.shell("sudo -u postgres " + inline(text, "psql -X -d postgres -f"), SOURCE).expect(0)
         for role in ("pgcm", "replicator"):
             primary.sql(f"ALTER ROLE {role} PASSWORD '{self.cluster.password[role]}'")
         for node in self.cluster:
@@ -116,7 +120,7 @@ class Readme(Scenario):
         return status.json if status.code == 0 else None
 
     def log(self, host):
-        return host.node.log(everything=True)
+        return self.cluster[host.name].log(everything=True)
 
     def logs(self):
         return [self.log(host) for host in self.hosts.values()]
@@ -162,7 +166,7 @@ class Readme(Scenario):
         _, packaged, copied = self.hosts.values()
         packaged.shell(purge, stdin="y\n").expect(0)
         for line in (remove_files, remove_folders):
-            copied.shell(line).expect(0)
+            copied.shell(line, SOURCE).expect(0)
         for host in (packaged, copied):
             left = host.shell("find /etc /usr /var/lib -name '*pgcm*' -not -path '/usr/src/*' -not -path '*/dpkg/*'"
                               " -not -path '*/pg_replslot/*'", "/")  # the standbys use them

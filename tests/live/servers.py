@@ -49,7 +49,7 @@ SOURCES = {
 }
 
 
-def _run(*command, from_where=".ci/packages test installs it", **how):
+def _run(*command, from_where=".ci/packages versions installs it", **how):
     words = [str(word) for word in command]
     try:
         done = subprocess.run(words, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
@@ -66,7 +66,7 @@ def _run(*command, from_where=".ci/packages test installs it", **how):
 
 # ---------------------------------------------------------------- fetching
 
-def _this_debian():
+def this_debian():
     """Its name, and the address of its archive for this machine."""
     name = next(line.partition("=")[2].strip('"') for line in Path("/etc/os-release").read_text().splitlines()
                 if line.startswith("VERSION_CODENAME="))
@@ -82,7 +82,7 @@ def _fetch(kind, release, command, names, place):
     """Nothing of this machine's apt is touched: lists, cache and state are all in a place of their own."""
     with tempfile.TemporaryDirectory(prefix="pgcm-apt-") as folder:
         own = Path(folder)
-        this, archive = _this_debian()
+        this, archive = this_debian()
         (own / "sources.list").write_text(f"{kind} [signed-by={KEYRING}] {archive} {release or this} main\n")
         (own / "status").touch()
         for name in ("lists/partial", "cache/archives/partial"):

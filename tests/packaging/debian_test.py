@@ -81,12 +81,6 @@ class System:
             raise AssertionError(f"{' '.join(map(str, command))}: exit {done.returncode}\n{done.stdout}")
         return done.stdout
 
-    def put(self, path, text, mode="0644"):
-        with tempfile.NamedTemporaryFile("w", encoding="utf-8") as file:
-            file.write(text)
-            file.flush()
-            must(*ROOT, "install", "-D", "-m", mode, file.name, f"{self.root}/{path}")
-
     def install(self, package):
         must(*ROOT, "cp", package, f"{self.root}/root/pgcm.deb")
         return self.must("dpkg", "--install", "/root/pgcm.deb")
@@ -145,26 +139,16 @@ class Debian(unittest.TestCase):
                                  f"/lib/systemd/system/{unit}")
 
     def test_5_upgrade(self):
-        """The configuration stays, and who ran is started anew: never stopped first, and nobody else is started."""
+        """The configuration stays. tests/live/package_test.py checks what happens to running units."""
         config = self.system.must("cat", "/etc/pgcm/pgcm.toml")
-        self.system.put("usr/local/bin/systemctl", '#!/bin/sh\necho "$*" >>/root/calls\n', "0755")
-        self.system.must("mkdir", "-p", "/run/systemd/system")
         told = self.system.install(self.second)
-        calls = self.system.must("cat", "/root/calls")
         self.assertIn("0.1.1", self.system.must("dpkg-query", "-W", "pgcm"), told)
         self.assertEqual(self.system.must("cat", "/etc/pgcm/pgcm.toml"), config)
-        self.assertRegex(calls, r"(?m)daemon-reload$")
-        for unit in ("pgcm-watch.service", "pgcm-serve.service", "pgcm-check.timer"):
-            self.assertRegex(calls, rf"(?m)try-restart.* {unit}$")
-        self.assertNotRegex(calls, r"(?m)(^| )(stop|start|restart) ")
 
     def test_6_remove_and_purge(self):
-        self.system.must("touch", "/var/lib/pgcm/state.json", "/root/calls")
-        self.system.must("truncate", "-s", "0", "/root/calls")
+        self.system.must("touch", "/var/lib/pgcm/state.json")
         self.system.must("dpkg", "--remove", "pgcm")
-        self.assertRegex(self.system.must("cat", "/root/calls"), r"(?m)stop .*pgcm-watch.service")
         self.system.must("test", "-s", "/etc/pgcm/pgcm.toml", "-a", "-e", "/var/lib/pgcm/state.json")
-        self.system.must("rm", "-r", "/usr/local/bin/systemctl", "/run/systemd/system")
         told = self.system.must("dpkg", "--purge", "pgcm")
         left = self.system.files() - self.before
         self.assertEqual({path for path in left if not re.match(r"/etc/(\.pwd\.lock|(passwd|group|g?shadow)-?)$", path)},

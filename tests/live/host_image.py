@@ -1,0 +1,72 @@
+"""The Debian 12 root file system that all test hosts share, and the package of pgcm that they install. Needs root."""
+import fcntl
+import functools
+import hashlib
+import os
+import tempfile
+from pathlib import Path
+
+from processes import run
+from servers import this_debian
+
+SOURCE = Path(__file__).resolve().parents[2]
+BUILD = Path(os.environ.get("PGCM_BUILD", SOURCE / "build/release"))
+CACHE = SOURCE / "build/hosts"
+
+# Whatever these commands mount or start ends with them.
+ISOLATED = ("unshare", "--mount", "--pid", "--fork", "--kill-child")
+
+INSTALL = r"""
+printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
+chmod +x /usr/sbin/policy-rc.d
+apt-get update
+apt-get install -y --no-install-recommends -o DPkg::Options::=--force-unsafe-io \
+    systemd-sysv dbus libpam-systemd sudo ifupdown iproute2 procps postgresql-15 curl cmake pgbackrest barman rsync
+pg_dropcluster 15 main
+apt-get clean
+rm -rf /usr/sbin/policy-rc.d /var/lib/dbus/machine-id /var/lib/apt/lists/*
+systemctl mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
+: >/etc/resolv.conf
+"""
+
+
+def image():
+    """Created on first use, and again when INSTALL changes."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    root, stamp = CACHE / "image", CACHE / "complete"
+    version = hashlib.sha256(INSTALL.encode()).hexdigest()
+    with open(CACHE / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not stamp.exists() or stamp.read_text() != version:
+            stamp.unlink(missing_ok=True)
+            _create(root)
+            stamp.write_text(version)
+    return root
+
+
+def _create(root):
+    environment = {"DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C.UTF-8"}
+    proxy = run("apt-config", "dump", "--format", "%v", "Acquire::http::Proxy").expect(0).out
+    if proxy:
+        environment["http_proxy"] = proxy
+    _, mirror = this_debian()
+    run("rm", "-rf", "--one-file-system", root).expect(0)
+    run(*ISOLATED, "--mount-proc", "debootstrap", "--variant=minbase", "bookworm", root, mirror,
+        seconds=600, environment=environment).expect(0)
+    run("cp", "/etc/hosts", root / "etc/hosts").expect(0)  # it may name the mirror
+    run(*ISOLATED, f"--mount-proc={root}/proc", "chroot", root, "sh", "-ec", INSTALL,
+        seconds=600, environment=environment).expect(0)
+
+
+@functools.cache
+def package(version=None):
+    """The contents of a .deb file of the current build."""
+    versions = [f"-DCPACK_PACKAGE_VERSION={version}", f"-DCPACK_DEBIAN_PACKAGE_VERSION={version}"] if version else []
+    with tempfile.TemporaryDirectory(prefix="pgcm-package-") as folder:
+        run("cpack", "--config", BUILD / "CPackConfig.cmake", "-B", folder, *versions, seconds=180).expect(0)
+        file, = Path(folder).glob("pgcm_*.deb")
+        return file.read_bytes()
+
+
+if __name__ == "__main__":
+    print(image())
