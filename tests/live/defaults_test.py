@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+"""Three nodes as `pgcm init` and `pgcm join` leave them, with default timings, while an application writes."""
+import contextlib
+import signal
+import time
+
+from clients import Clients, overlap
+from local_cluster import LocalCluster
+from processes import signal_all
+from scenario import Scenario, main
+from waiting import until
+from waiting_commit import WaitingCommit
+
+
+class Defaults(Scenario):
+    def make_cluster(self):
+        cluster = LocalCluster()
+        first = cluster.add_node()
+        line = cluster.init(first)
+        cluster.start_agents(first)
+        for _ in range(2):
+            node = cluster.add_node()
+            cluster.join(node, line).expect(0)
+            cluster.start_agents(node)
+        return cluster
+
+    def setUp(self):
+        super().setUp()
+        self.primary = self.cluster.healthy()
+        self.standbys = [node for node in self.cluster if node is not self.primary]
+        until("a synchronous standby",
+              lambda: self.primary.sql("SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'"))
+        # A new vote counts only after lease.ttl. Until then a crash leads to an election instead of a restart.
+        until("all votes count for the primary", lambda: self.valid_votes() == 3)
+
+    def valid_votes(self):
+        lease = self.primary.get("/view")[1].get("lease") or {"votes": []}
+        return sum(vote["held"] and (vote["valid_for_ms"] or 0) > 0 for vote in lease["votes"])
+
+    @contextlib.contextmanager
+    def application(self):
+        """Afterwards the cluster is healthy, every node has every acknowledged row, and no two nodes wrote at once."""
+        began = time.monotonic()
+        with Clients(self.cluster, patience=15, login_timeout=1) as clients:
+            clients.wait_rows(20, self.primary)
+            yield clients
+            clients.wait_rows(20, self.cluster.healthy())
+        for node in self.cluster:
+            until(lambda: f"{node.name} has all rows: {clients.lost(node)[:5]}", lambda: not clients.lost(node))
+        self.assertEqual(overlap(clients.rows), 0, clients.story(began))
+
+    def test_crashed_server_is_restarted(self):
+        timeline, postmaster = self.primary.timeline(), self.primary.postmaster()
+        with self.application():
+            self.primary.crash()
+            until("a new postmaster", lambda: self.primary.postmaster() not in (None, postmaster))
+        self.assertIs(self.cluster.primary(), self.primary)
+        self.assertEqual(self.primary.timeline(), timeline)
+
+    def test_lost_host_is_replaced_and_rejoins(self):
+        timeline = self.primary.timeline()
+        with self.application() as clients:
+            # The histories diverge: this table reaches no standby.
+            signal_all([pid for pid, in self.primary.sql("SELECT pid FROM pg_stat_replication")], signal.SIGSTOP)
+            self.primary.sql("SET synchronous_commit = local; CREATE TABLE never_sent ()")
+            self.cluster.lose_host(self.primary)
+            new = self.cluster.wait_primary(self.primary)
+            clients.wait_rows(20, new)
+            self.cluster.start_agents(self.primary)
+        self.assert_promoted_once(new, timeline)
+        self.assertIsNone(self.primary.value("SELECT to_regclass('never_sent')"))
+        self.assertIn("pg_rewind", self.primary.log())
+        self.assertNotIn("pg_basebackup", self.primary.log())
+
+    def test_frozen_host_is_replaced_and_rejoins(self):
+        timeline = self.primary.timeline()
+        with self.application() as clients:
+            self.primary.freeze_host()
+            new = self.cluster.wait_primary(self.primary)
+            clients.wait_rows(20, new)
+            self.primary.thaw_host()
+        self.assert_promoted_once(new, timeline)
+
+    def test_guard_acknowledges_no_waiting_commit(self):
+        senders = [pid for pid, in self.primary.sql("SELECT pid FROM pg_stat_replication")]
+        signal_all(senders, signal.SIGSTOP)
+        commit = WaitingCommit(self.primary)
+        self.cluster.kill_agents(self.primary)
+        self.assertEqual(commit.outcome(), "disconnected")
+        new = self.cluster.wait_primary(self.primary)
+        self.cluster.start_agents(self.primary)
+        self.assertIs(self.cluster.healthy(), new)
+
+    def test_switchover(self):
+        timeline, target = self.primary.timeline(), self.standbys[-1]
+        with self.application():
+            self.cluster.pgcm(self.standbys[0], "switchover", "--to", target.name, "--yes").expect(0)
+        self.assertIs(self.cluster.primary(), target)
+        self.assert_promoted_once(target, timeline)
+
+    def test_removed_node_is_replaced(self):
+        removed, postmaster = self.standbys[-1], self.primary.postmaster()
+        with self.application() as clients:
+            self.cluster.pgcm(self.primary, "remove", removed.name, "--yes").expect(0)
+            self.cluster.forget(removed)
+            self.assertEqual(removed.agent.wait(60), 5)
+            self.assertEqual({node["node"] for node in self.cluster.status()["nodes"]}, set(self.cluster.nodes))
+            self.assertNotIn((f"pgcm_{removed.name}",), self.primary.sql("SELECT slot_name FROM pg_replication_slots"))
+            clients.wait_rows(20, self.primary)
+
+            replacement = self.cluster.add_node()
+            self.cluster.join(replacement, self.cluster.init(self.primary)).expect(0)
+            self.cluster.start_agents(replacement)
+        self.assertEqual(self.primary.postmaster(), postmaster)
+
+
+if __name__ == "__main__":
+    main()
