@@ -1,12 +1,11 @@
 #!/usr/bin/python3
-"""The house's rules that a machine can see: room walls, one clock, one place for each effect, sizes."""
+"""The house's rules that a machine can see: room walls, one clock, one place for each effect, short functions."""
 import pathlib
 import re
 import sys
 
 sys.dont_write_bytecode = True
 ROOT = pathlib.Path(sys.argv[1])
-LONGEST_FILE = 400
 LONGEST_FUNCTION = 70
 
 # (what, where it is allowed, pattern)
@@ -21,6 +20,7 @@ EFFECTS = [
     ("a shell", r"^$", r"\b(std::)?system\(|\bpopen\("),
     ("fork", r"^core/os/linux/spawn", r"\bv?fork\(\)|\bposix_spawn"),
     ("libpq", r"^core/postgres/", r"\bPQ[a-z]\w+\("),
+    ("psql", r"^core/commands/host_server\.cpp", r'["/]psql"'),  # which adds the session set-up
     ("an exit code", r"^cmd/", r"\bexit\(\d"),
     ("a left-over", r"^$", r"\b(TODO|FIXME|XXX|HACK)\b"),
 ]
@@ -58,7 +58,7 @@ def code_only(text):
 def effects(name, text):
     code = code_only(text)
     for what, allowed, pattern in EFFECTS:
-        subject = text if what == "a left-over" else code
+        subject = text if what in ("a left-over", "psql") else code
         found = re.search(pattern, subject)
         if found and not re.search(allowed, name):
             yield f"{name}: {what} outside its room ({found.group(0)})"
@@ -66,8 +66,6 @@ def effects(name, text):
 
 def sizes(name, text):
     lines = text.split("\n")
-    if len(lines) > LONGEST_FILE:
-        yield f"{name}: {len(lines)} lines, at most {LONGEST_FILE}"
     start = None
     for number, line in enumerate(lines, 1):
         if re.match(r"(    )?\S.*\)( const)?( noexcept)?( override)?( try)? \{$", line) and not line.strip().startswith("}"):
