@@ -8,9 +8,30 @@ endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(PGCM_PYTHON /usr/bin/python3)  # Debian's own, which has the packages that .ci/packages installs
 
+include(groups.cmake)
+
 add_library(pgcm_source_folder OBJECT source_folder.cpp)
 target_include_directories(pgcm_source_folder PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(pgcm_source_folder PRIVATE PGCM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
+# Parsing the headers of libraries would take most of the time to compile a test.
+file(CONFIGURE OUTPUT test_headers.cpp CONTENT "")
+add_library(pgcm_test_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cpp)
+target_link_libraries(pgcm_test_headers PRIVATE pgcm_libraries pgcm_options GTest::gtest)
+target_compile_options(pgcm_test_headers PRIVATE -O0)
+target_precompile_headers(pgcm_test_headers PRIVATE <gtest/gtest.h> <fmt/format.h> <nlohmann/json.hpp> <tl/expected.hpp>
+    <chrono> <filesystem> <fstream> <thread> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp>
+    <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp> <boost/asio/use_awaitable.hpp>)
+
+function(pgcm_gtest_program name)
+    add_executable(${name} ${ARGN})
+    target_link_libraries(${name} PRIVATE pgcm_options pgcm_source_folder GTest::gtest_main)
+    target_compile_options(${name} PRIVATE -O0)
+    if(NOT WIN32) # the macros of windows.h, which Asio includes, clash with names in the tests
+        target_precompile_headers(${name} REUSE_FROM pgcm_test_headers)
+    endif()
+    add_dependencies(tests_default ${name})
+endfunction()
 
 # tests/unit mirrors core: one program a room.
 file(GLOB rooms RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/*)
@@ -20,28 +41,27 @@ foreach(room ${rooms})
         list(FILTER sources INCLUDE REGEX threads) # the others ask Linux
     endif()
     if(sources)
-        add_executable(unit_${room} ${sources})
-        target_link_libraries(unit_${room} PRIVATE pgcm_${room} pgcm_options pgcm_source_folder GTest::gtest_main)
-        if(NOT room MATCHES "failover|model|output")  # run thousands of times in tests/mutants, or read thousands of documents
-            target_compile_options(unit_${room} PRIVATE -O0)
-        endif()
-        add_test(NAME unit_${room} COMMAND unit_${room})
-        set_tests_properties(unit_${room} PROPERTIES LABELS quick TIMEOUT 900)
+        pgcm_gtest_program(unit_${room} ${sources})
+        target_link_libraries(unit_${room} PRIVATE pgcm_${room})
+        pgcm_test(unit_${room} GROUP default QUICK TIMEOUT 900 COMMAND unit_${room})
     endif()
 endforeach()
 
+# These try thousands of documents or states.
+set_source_files_properties(unit/output/document_broken_test.cpp unit/failover/members_search_test.cpp PROPERTIES
+    COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
+
 # Rejoins take longer than all the rest of their room, and those that are killed at each of their steps as long again.
 set_tests_properties(unit_server PROPERTIES ENVIRONMENT GTEST_FILTER=-KilledTest.*:RejoinTest.*)
-add_test(NAME unit_server_rejoin COMMAND unit_server --gtest_filter=RejoinTest.*)
-set_tests_properties(unit_server_rejoin PROPERTIES LABELS quick TIMEOUT 900)
-add_test(NAME unit_server_killed COMMAND unit_server --gtest_filter=KilledTest.*)
-set_tests_properties(unit_server_killed PROPERTIES LABELS live TIMEOUT 900)
+pgcm_test(unit_server_rejoin GROUP default QUICK TIMEOUT 900 COMMAND unit_server --gtest_filter=RejoinTest.*)
+pgcm_test(unit_server_killed GROUP faults TIMEOUT 900 COMMAND unit_server --gtest_filter=KilledTest.*)
+add_dependencies(tests_faults unit_server)
 
 add_subdirectory(stories)
 if(CMAKE_CROSSCOMPILING)
     return() # what is left needs this host's own pgcm
 endif()
-foreach(part sim mutants style golden docs journal packaging windows live bench fuzz)
+foreach(part sim mutants style golden docs journal packaging windows live bench fuzz analysis tiers)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})
     endif()

@@ -1,72 +1,59 @@
-# Real clusters: one ctest a file, two at a time (lanes.json), but for those in network namespaces: their times are the
-# shortest that are legal, and are to hold on two cores.
-set(live_seconds 900)  # far more than any file takes on a busy machine
-set(live_tests playground quickstart crash conflict sync sync_modes slots doctor dry_run unfinished hung killed_agent commands interrupted container screen service bad_input nasty_names pause switchover history adopt restart durability role hostile_schema http haproxy browser rejoin_faults)
+# Real clusters: one ctest a file, two at a time (lanes.json).
+set(live ${CMAKE_CURRENT_SOURCE_DIR})
 
 add_subdirectory(mortal)
+add_dependencies(tests_faults mortal_pgcm)
 
-# Namespaces are root's; CI is root.
-execute_process(COMMAND id -u OUTPUT_VARIABLE user OUTPUT_STRIP_TRAILING_WHITESPACE)
-if(user EQUAL 0)
-    list(APPEND live_tests partition lease hooks examples readme ordinary directories seed sick newcomer life logical)
-endif()
+# pgcm_live_test(NAME GROUP group COMMAND word... [NEEDS need...])
+function(pgcm_live_test name)
+    pgcm_test(live_${name} COMMAND ${live}/in_lane TIMEOUT 900 ${ARGN}
+        PROPERTIES RESOURCE_GROUPS lane:1 ENVIRONMENT PGCM_MORTAL_PGCM=$<TARGET_FILE:mortal_pgcm>)
+endfunction()
 
-# A disk that hangs is made of FUSE.
-if(user EQUAL 0 AND EXISTS /dev/fuse)
-    list(APPEND live_tests disk)
-else()
-    message(WARNING "live_disk is left out: it wants root and /dev/fuse")
-endif()
+# pgcm_live_files(GROUP NAME... [NEEDS need...]): one test for each NAME_test.py.
+function(pgcm_live_files group)
+    cmake_parse_arguments(PARSE_ARGV 1 files "" "" NEEDS)
+    foreach(name ${files_UNPARSED_ARGUMENTS})
+        pgcm_live_test(${name} GROUP ${group} NEEDS ${files_NEEDS} COMMAND ${PGCM_PYTHON} -B ${live}/${name}_test.py)
+    endforeach()
+endfunction()
 
-set(live_alone lease partition role)
+pgcm_live_files(default quickstart defaults bootstrap_schema)
+# init and join take the first free port, which may be that of another test's stopped server.
+set_tests_properties(live_defaults live_bootstrap_schema PROPERTIES RESOURCE_LOCK default_ports)
+set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pgcm
 
-foreach(test ${live_tests})
-    set(file ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py)
-    if(EXISTS ${file})
-        set(command ${PGCM_PYTHON} -B ${file})
-    else()
-        set(command ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.sh)
-    endif()
-    add_test(NAME live_${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/in_lane ${command})
-    set_tests_properties(live_${test} PROPERTIES LABELS live TIMEOUT ${live_seconds}
-        ENVIRONMENT "PGCM=$<TARGET_FILE:pgcm>;PGCM_BUILD=${PROJECT_BINARY_DIR};PGCM_MORTAL_PGCM=$<TARGET_FILE:mortal_pgcm>")
-    if(test IN_LIST live_alone)
-        set_tests_properties(live_${test} PROPERTIES RUN_SERIAL TRUE)
-    else()
-        set_tests_properties(live_${test} PROPERTIES RESOURCE_GROUPS "lane:1")
-    endif()
-endforeach()
+pgcm_live_files(hosts reboot shutdown package readme newcomer life ordinary NEEDS hosts)
+# One builds pgcm, and the writers of the other need both cores.
+set_tests_properties(live_readme live_reboot PROPERTIES RUN_SERIAL TRUE)
 
-# The agents of a switchover die at each step that they take: a quarter of an hour, in two parts.
+pgcm_live_files(live sync sync_modes slots doctor dry_run commands container screen service bad_input nasty_names pause
+    switchover history adopt restart role hostile_schema http haproxy browser)
+pgcm_live_files(live hooks examples directories seed NEEDS root)
+pgcm_live_test(playground GROUP live COMMAND ${live}/playground_test.sh)
+
+pgcm_live_files(faults crash conflict unfinished hung killed_agent interrupted durability rejoin_faults)
+pgcm_live_files(faults partition lease sick NEEDS root)
+pgcm_live_files(faults disk NEEDS root fuse)
+# The agents of a switchover die at each step that they take.
 foreach(quorum Any Majority)
     string(TOLOWER ${quorum} name)
-    add_test(NAME live_killed_switchover_${name}
-        COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/in_lane ${PGCM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/killed_switchover_test.py ${quorum})
-    set_tests_properties(live_killed_switchover_${name} PROPERTIES LABELS live TIMEOUT ${live_seconds} RESOURCE_GROUPS "lane:1"
-        ENVIRONMENT "PGCM=$<TARGET_FILE:pgcm>;PGCM_BUILD=${PROJECT_BINARY_DIR};PGCM_MORTAL_PGCM=$<TARGET_FILE:mortal_pgcm>")
+    pgcm_live_test(killed_switchover_${name} GROUP faults
+        COMMAND ${PGCM_PYTHON} -B ${live}/killed_switchover_test.py ${quorum})
 endforeach()
 
-# The same on the oldest PostgreSQL and a newer one; all else runs on 15. tests/live/matrix runs any file on any version.
-# 12 comes by micromamba, which Debian does not have.
-find_program(PGCM_MICROMAMBA micromamba)
-set(oldest 12)
-if(NOT PGCM_MICROMAMBA)
-    message(STATUS "The oldest PostgreSQL tested is 13: there is no micromamba")
-    set(oldest 13)
-endif()
-if(user EQUAL 0)
-    foreach(version ${oldest} 17)
-        add_test(NAME live_matrix_${version} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/matrix --only quick ${version})
-        set_tests_properties(live_matrix_${version} PROPERTIES LABELS live TIMEOUT ${live_seconds} RUN_SERIAL TRUE
-            ENVIRONMENT "PGCM=$<TARGET_FILE:pgcm>")
-    endforeach()
-    # One command a host, and a former primary that comes back.
-    add_test(NAME live_newcomer_versions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/in_lane ${CMAKE_CURRENT_SOURCE_DIR}/matrix
-        --only newcomer:Newcomer.test_1_one_command_a_host:Newcomer.test_2_the_primary_is_lost_and_comes_back 13 17 18)
-    # Where everybody may create in schema public, and pgcm's role is a superuser.
-    add_test(NAME live_hostile_schema_13 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/in_lane ${CMAKE_CURRENT_SOURCE_DIR}/matrix
-        --only hostile_schema 13)
-    set_tests_properties(live_hostile_schema_13 live_newcomer_versions PROPERTIES LABELS live TIMEOUT ${live_seconds}
-        RESOURCE_GROUPS "lane:1"
-        ENVIRONMENT "PGCM=$<TARGET_FILE:pgcm>")
-endif()
+# All other groups run on PostgreSQL 15. tests/live/matrix runs any file on any version.
+pgcm_live_files(versions logical NEEDS root)
+pgcm_live_test(matrix_12 GROUP versions NEEDS root micromamba COMMAND ${live}/matrix --only quick 12)
+foreach(version 13 17)
+    pgcm_live_test(matrix_${version} GROUP versions NEEDS root COMMAND ${live}/matrix --only quick ${version})
+endforeach()
+# One command a host, and a former primary that comes back.
+pgcm_live_test(newcomer_versions GROUP versions NEEDS hosts COMMAND ${live}/matrix
+    --only newcomer:Newcomer.test_1_one_command_a_host:Newcomer.test_2_the_primary_is_lost_and_comes_back 13 17 18)
+# Where everybody may create in schema public, and pgcm's role is a superuser.
+pgcm_live_test(hostile_schema_13 GROUP versions NEEDS root COMMAND ${live}/matrix --only hostile_schema 13)
+
+# Their timings are the shortest that are legal, and are to hold on two cores.
+set_tests_properties(live_lease live_partition live_role live_matrix_12 live_matrix_13 live_matrix_17
+    PROPERTIES RUN_SERIAL TRUE)

@@ -20,18 +20,28 @@ foreach(rule ${rules})
         DEPENDS ${rule} ${CMAKE_CURRENT_SOURCE_DIR}/mutable_source.py)
     list(APPEND copies ${copy})
 endforeach()
-set_source_files_properties(${copies} PROPERTIES COMPILE_OPTIONS "-w;-O1")
+set_source_files_properties(${copies} PROPERTIES COMPILE_OPTIONS -w)
 
-file(GLOB worlds CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/sim/*.cpp)
-list(FILTER worlds EXCLUDE REGEX "/main\\.cpp$")
 file(GLOB http_tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/unit/http/*.cpp)
 list(FILTER http_tests EXCLUDE REGEX "(server|listener)_test\\.cpp$")  # a server that is wrong makes its clients wait
 
-add_executable(mutants mutants_test.cpp $<TARGET_OBJECTS:unit_failover> $<TARGET_OBJECTS:unit_model> ${http_tests}
-    $<TARGET_OBJECTS:stories> ${worlds} worlds_test.cpp ${copies})
+# The release libraries have one object per module, so a module with mutants is compiled here as a whole.
+file(GLOB unchanged CONFIGURE_DEPENDS ${core}/model/*.cpp ${core}/http/*.cpp)
+list(REMOVE_ITEM unchanged ${rules})
+set(page_files ${CMAKE_BINARY_DIR}/page_files.cpp)
+set_source_files_properties(${page_files} PROPERTIES GENERATED TRUE)
+
+# With optimisation, unlike in their own programs: here they run thousands of times.
+set(tests ${PROJECT_SOURCE_DIR}/tests)
+file(GLOB rule_tests CONFIGURE_DEPENDS ${tests}/unit/failover/*.cpp ${tests}/unit/model/*.cpp ${tests}/stories/*.cpp)
+
+add_executable(mutants EXCLUDE_FROM_ALL mutants_test.cpp ${rule_tests} ${http_tests} worlds_test.cpp
+    ${copies} ${unchanged} ${page_files})
+target_compile_options(mutants PRIVATE -O1)
+target_precompile_headers(mutants PRIVATE <gtest/gtest.h> <fmt/format.h> <nlohmann/json.hpp> <tl/expected.hpp> <chrono>)
+add_dependencies(tests_random mutants)
 target_include_directories(mutants PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tests/sim)
-target_link_libraries(mutants PRIVATE pgcm_failover pgcm_output pgcm_http pgcm_options pgcm_source_folder GTest::gtest)
+target_link_libraries(mutants PRIVATE sim_worlds pgcm_failover pgcm_output pgcm_http pgcm_options pgcm_source_folder GTest::gtest)
 target_compile_definitions(mutants PRIVATE PGCM_VERSION="${PROJECT_VERSION}")
-add_test(NAME mutants COMMAND mutants)
-add_test(NAME mutants_safety COMMAND mutants --safety)
-set_tests_properties(mutants mutants_safety PROPERTIES LABELS mutants TIMEOUT 1800 PROCESSORS 2)
+pgcm_test(mutants GROUP random TIMEOUT 1800 COMMAND mutants PROPERTIES PROCESSORS 2)
+pgcm_test(mutants_safety GROUP random TIMEOUT 1800 COMMAND mutants --safety PROPERTIES PROCESSORS 2)

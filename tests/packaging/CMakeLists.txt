@@ -1,8 +1,9 @@
 foreach(kind debian rpm image arm64)
-    add_test(NAME packaging_${kind} COMMAND ${PGCM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py)
-    set_tests_properties(packaging_${kind} PROPERTIES LABELS packaging TIMEOUT 1800 PROCESSORS 2
-        ENVIRONMENT "PGCM_BUILD=${CMAKE_BINARY_DIR}")
+    pgcm_test(packaging_${kind} GROUP packages NEEDS root TIMEOUT 1800
+        COMMAND ${PGCM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py)
 endforeach()
 
 # These two mostly wait for the disk, and share a fresh Debian that the first one makes.
-set_tests_properties(packaging_debian packaging_rpm PROPERTIES PROCESSORS 1 RESOURCE_LOCK fresh_debian)
+set_tests_properties(packaging_debian packaging_rpm PROPERTIES RESOURCE_LOCK fresh_debian)
+# One compiles, and the other runs a cluster.
+set_tests_properties(packaging_arm64 packaging_image PROPERTIES RUN_SERIAL TRUE)

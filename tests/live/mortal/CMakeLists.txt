@@ -1,5 +1,5 @@
 # pgcm once more, out of the very objects, but that its operations can be told to die at a step.
-add_executable(mortal_pgcm mortal.cpp $<TARGET_OBJECTS:pgcm>)
+add_executable(mortal_pgcm EXCLUDE_FROM_ALL mortal.cpp $<TARGET_OBJECTS:pgcm>)
 target_link_libraries(mortal_pgcm PRIVATE pgcm_commands pgcm_preflight CLI11::CLI11)
 foreach(operation 9hand_overERNS0_4SiteENS0_15HandOverRequestE 7promoteERNS0_4SiteENS0_14PromoteRequestE
         6followERNS0_4SiteENS0_13FollowRequestE 6rejoinERNS0_4SiteENS0_13RejoinRequestE)

@@ -1,0 +1,28 @@
+# pgcm_test(NAME GROUP group TIMEOUT seconds COMMAND word... [QUICK] [NEEDS need...] [PROPERTIES name value...])
+#
+# Every test is in one group: "default", which tests/run runs, or a group of tests/run --full. QUICK adds it to
+# tests/run --quick. Where one of NEEDS is missing (see tests/needs), the test is reported as skipped.
+function(pgcm_test name)
+    cmake_parse_arguments(PARSE_ARGV 1 test QUICK "GROUP;TIMEOUT" "COMMAND;NEEDS;PROPERTIES")
+    if(NOT TARGET tests_${test_GROUP})
+        message(FATAL_ERROR "test ${name}: unknown group \"${test_GROUP}\"")
+    endif()
+    if(test_NEEDS)
+        list(PREPEND test_COMMAND ${PROJECT_SOURCE_DIR}/tests/needs ${test_NEEDS} --)
+    endif()
+    add_test(NAME ${name} COMMAND ${test_COMMAND})
+    set_tests_properties(${name} PROPERTIES LABELS ${test_GROUP} TIMEOUT ${test_TIMEOUT} SKIP_RETURN_CODE 77
+        ${test_PROPERTIES})
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT PGCM=$<TARGET_FILE:pgcm> PGCM_BUILD=${PROJECT_BINARY_DIR})
+    if(test_QUICK)
+        set_property(TEST ${name} APPEND PROPERTY LABELS quick)
+    endif()
+endfunction()
+
+# The target tests_GROUP builds what the tests of a group run.
+foreach(group default hosts live faults versions packages windows analysis random)
+    add_custom_target(tests_${group})
+    if(NOT group MATCHES "windows|analysis|random")
+        add_dependencies(tests_${group} pgcm)
+    endif()
+endforeach()

@@ -1,0 +1,1 @@
+pgcm_test(tiers GROUP default QUICK TIMEOUT 120 COMMAND ${PGCM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/tiers_test.py)
