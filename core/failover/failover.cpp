@@ -17,6 +17,11 @@ std::string remark_of(const Policy& policy, const Word& word) {
     return rules_of(policy) + (text.empty() ? "" : " | " + text);
 }
 
+// What `pgcm restart` or `pgcm rebuild` asks for.
+bool is_requested(const Action& action) {
+    return action.kind == ActionKind::restart || action.value == asked_anew;
+}
+
 }  // namespace
 
 Failover::Failover(Policy policy, State remembered, LeaseRecord inherited, bool acts)
@@ -243,6 +248,10 @@ std::vector<Action> Failover::to_begin(const View& view, const Decision& decisio
     // Nor does what was seen of the data directory, where the server is down.
     const bool down = local != nullptr && local->reach != Reach::accepting;
     if (acted_at_ && down && view.host && view.host->looked_at < *acted_at_) return {};
+    // Such an action removes its request from the primary. An older probe still shows it, and it would run twice.
+    if (std::ranges::any_of(decision.actions, is_requested))
+        for (const auto* primary : primaries(view, cluster_system(view, state_.system_identifier)))
+            if (primary->asked_at < acted_at_) return {};
     return decision.actions;
 }
 

@@ -124,6 +124,41 @@ TEST(Actions, wait_until_the_outcome_of_the_last_one_was_seen) {
     EXPECT_EQ(seat.last.begin, a_start);
 }
 
+TEST(Actions, answer_a_request_only_once) {
+    for (const bool restarts : {false, true}) {
+        Seat seat(Quorum::any);
+        seat.be_standby();
+        auto& primary = seat.view.nodes[1];
+        primary.role = Role::primary;
+        primary.rebuild = RebuildRequest{called("a"), "postgres", {}, restarts};
+        seat.turn();
+        ASSERT_TRUE(seat.last.begin);
+        const auto action = *seat.last.begin;
+        ASSERT_EQ(action.kind, restarts ? ActionKind::restart : ActionKind::rejoin);
+
+        seat.now += 100ms;
+        seat.learn(ActionEnded{action});
+        seat.local().asked_at = seat.now;
+        EXPECT_FALSE(seat.learn(NodeSeen{}).begin) << "the primary was probed before the request was removed";
+        primary.asked_at = seat.now;
+        EXPECT_EQ(seat.learn(NodeSeen{}).begin, action) << "a request that is there afterwards is a new one";
+    }
+}
+
+TEST(Actions, start_a_restarted_standby_without_waiting_for_the_primary) {
+    Seat seat(Quorum::any);
+    seat.be_standby();
+    seat.view.nodes[1].role = Role::primary;
+    seat.view.nodes[1].rebuild = RebuildRequest{called("a"), "postgres", {}, true};
+    seat.turn();
+    seat.now += 100ms;
+    seat.learn(ActionEnded{seat.last.begin.value()});
+    seat.be_down();
+    seat.local().asked_at = seat.now;
+    seat.view.host->looked_at = seat.now;
+    EXPECT_EQ(seat.learn(NodeSeen{}).begin.value().kind, ActionKind::start);
+}
+
 TEST(Actions, of_one_decision_follow_each_other) {
     Seat seat(Quorum::any);
     seat.be_standby();
