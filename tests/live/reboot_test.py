@@ -37,11 +37,12 @@ class Reboot(Scenario):
             if cut:
                 self.cluster.playground("cut", old.name, *(node.name for node in self.cluster if node is not old))
             old.machine.begin_reboot()
+            shutdown_seconds = time.monotonic() - began
             new = self.cluster.wait_primary(old)
             clients.wait_rows(100, new)
         lost = clients.lost(new)
         print(f"{old.name} -> {new.name}: {len(clients.rows)} rows acknowledged, {len(lost)} lost, "
-              f"{clients.outage(began):.1f} s without writes")
+              f"{clients.outage(began):.1f} s without writes, host down after {shutdown_seconds:.1f} s")
         self.assertEqual(len(lost), 0, lost[:5])
         self.assertEqual(overlap(clients.rows), 0, clients.story(began))
 
