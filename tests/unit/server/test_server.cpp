@@ -37,6 +37,13 @@ TestServer::TestServer(const TemporaryDirectory& directory, const std::string& n
 }
 
 TestServer::~TestServer() {
+    // A server that is killed leaves its shared memory behind.
+    const ServedDirectory directory{real_place(data_dir)};
+    const auto running = server_processes(directory);
+    for (const int pid : running) ::kill(pid, SIGCONT);
+    quit_server(running, directory);
+    for (int i = 0; i < 500 && !server_is_gone(directory); ++i) ::usleep(2000);
+
     for (int i = 0; i < 1000; ++i) {
         const auto left = server_processes(real_place(data_dir));
         for (const int pid : left) ::kill(pid, SIGKILL);
