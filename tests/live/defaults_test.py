@@ -78,6 +78,8 @@ class Defaults(Scenario):
             self.primary.freeze_host()
             new = self.cluster.wait_primary(self.primary)
             clients.wait_rows(20, new)
+            # Without sync.strict, a standby that still follows the old primary could confirm its commits.
+            until("the other standby follows", lambda: self.cluster.streaming(new))
             self.primary.thaw_host()
         self.assert_promoted_once(new, timeline)
 
