@@ -184,7 +184,7 @@ TEST_F(ProcessTest, TermComesBeforeKill) {
 
 TEST_F(ProcessTest, KillsWhatIgnoresTerm) {
     auto invocation = shell_of("trap '' TERM; while :; do sleep 0.01; done");
-    invocation.timeout = 100ms;
+    invocation.timeout = 2s;  // the shell must have set its trap by then, also on a busy machine
     invocation.grace = 100ms;
     const auto outcome = done(invocation);
     EXPECT_TRUE(outcome.timed_out);
