@@ -140,7 +140,8 @@ TEST_F(RealProbe, ANewSettingIsSeen) {
     until(Reach::accepting);
     EXPECT_EQ(p1().synchronous_standby_names, "");
     for (const std::string names : {"nobody", ""}) {
-        test::shell("psql -X -h " + server->folder + " -c \"ALTER SYSTEM SET synchronous_standby_names = '" + names +
+        test::shell("psql -X -U postgres -h " + server->folder +
+                    " -c \"ALTER SYSTEM SET synchronous_standby_names = '" + names +
                     "'\" -c 'SELECT pg_reload_conf()'");
         until([&] {
             prober_->kick();  // the process that answers us is told a moment later
