@@ -1,9 +1,11 @@
 #include "test_server.hpp"
 
+#include <sys/shm.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <csignal>
+#include <sstream>
 
 #include "os/files.hpp"
 #include "os/process.hpp"
@@ -16,6 +18,15 @@ namespace {
 const TemporaryDirectory& shared() {
     static const TemporaryDirectory directory{"shared"};
     return directory;
+}
+
+// Of a server that a test has killed. The seventh line of its postmaster.pid has the key and the id of the segment.
+void remove_shared_memory(const std::string& data_dir) {
+    const auto lines = postgres::split(get(data_dir + "/postmaster.pid"), '\n');
+    long key = 0;
+    int id = 0;
+    if (lines.size() < 7 || !(std::istringstream{lines[6]} >> key >> id)) return;
+    if (key != IPC_PRIVATE && ::shmget(static_cast<key_t>(key), 0, 0) == id) ::shmctl(id, IPC_RMID, nullptr);
 }
 
 }  // namespace
@@ -52,6 +63,7 @@ TestServer::~TestServer() {
             // Of a server that was killed; init may take its time to bury the process that it names.
             for (const auto* suffix : {"", ".lock"})
                 ::unlink((socket_dir + "/.s.PGSQL." + std::to_string(port) + suffix).c_str());
+            remove_shared_memory(data_dir);
             return;
         }
         ::usleep(1000);
@@ -95,7 +107,7 @@ std::string TestServer::configuration() const {
     return "port = " + std::to_string(port) + "\nlisten_addresses = ''\nunix_socket_directories = '" + socket_dir +
            "'\nfsync = off\nwal_log_hints = on\nshared_buffers = 8MB\nmax_wal_size = 64MB\nmin_wal_size = "
            "2MB\nwal_keep_size = 64MB\n"
-           "wal_level = replica\nhot_standby = on\n";
+           "wal_level = replica\nhot_standby = on\ndynamic_shared_memory_type = mmap\n";
 }
 
 int TestServer::start() {
