@@ -30,7 +30,9 @@ Upstream Rejoin::upstream() const {
 
 // Old and new copy exist side by side for a while, so that each has places of its own.
 asio::awaitable<Result<void>> Rejoin::place_outside(bool in_place) {
-    const auto stamp = file_stamp(data().clock().wall());
+    // With milliseconds: a small database can be cloned twice in one second.
+    const auto now = data().clock().wall();
+    const auto stamp = fmt::format("{}-{:03}", file_stamp(now), (now.time_since_epoch() % 1s) / 1ms);
     tablespaces_.clear();
     wal_directory_ = survey_.wal_directory;
     if (!in_place && !wal_directory_.empty()) wal_directory_ = own_place(survey_.wal_directory, stamp);
