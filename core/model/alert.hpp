@@ -46,6 +46,12 @@ enum class AlertCode {
     hook_vetoed,
     disk_full,
     logical_slots_missing,
+    agent_missing,
+    agent_status_hidden,
+    hba_differs,
+    binary_replaced,
+    wal_unarchived,
+    wal_diverged,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

@@ -82,6 +82,8 @@ enum class Rule {
     position_unknown,
     promotion_unknown,
     replays_own_wal,
+    candidate_awaited,
+    locked_out,
     system_differs,
     older_than_last_seen,
     lag_over_max,
@@ -108,6 +110,7 @@ enum class Rule {
     conflict_loses,
     conflict_manual,
     conflict_undecided,
+    conflict_unelected,
     // following
     follows,
     streams_by_other_name,

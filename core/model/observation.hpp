@@ -63,6 +63,14 @@ struct FailoverSlot {
     bool operator==(const FailoverSlot&) const = default;
 };
 
+// A rule of pg_hba.conf that concerns applications. Views are served over HTTP, so they have only a hash of it.
+struct HbaDigest {
+    int line = 0;
+    std::string hash;
+    bool rejects = false;
+    bool operator==(const HbaDigest&) const = default;
+};
+
 // The costly figures; gathered at a slower pace than the vitals.
 struct Inventory {
     BootTime taken_at;
@@ -141,6 +149,10 @@ struct Observation {
     std::optional<Vote> vote;  // under quorum = "majority": who holds its lock
     std::optional<Inventory> inventory;
     std::vector<Missing> missing;
+    // pg_stat_activity.query is disabled or too short here, so `rules` may lack agents that run.
+    bool hides_agent_status = false;
+    std::optional<std::vector<HbaDigest>> hba_rules;
+    std::vector<std::string> idle_slots;  // standby: physical slots without a consumer
 
     bool operator==(const Observation&) const = default;
 };

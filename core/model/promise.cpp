@@ -48,6 +48,8 @@ std::string text_of(const Word& word) {
     std::string text = word.promises ? "promises" : word.can_promise ? "can_promise" : word.unsure ? "unsure" : "";
     if (word.sick != Sickness::none) text += fmt::format(" sick={}", name_of(word.sick));
     if (word.misses) text += " misses_primary";
+    if (word.promoting) text += " promoting";
+    if (word.unelected) text += " unelected";
     if (word.above != 0) text += fmt::format(" above={}", word.above);
     if (word.free != 0) text += fmt::format(" free={}", word.free);
     if (word.promotes != 0) text += fmt::format(" promotes={}", word.promotes);
@@ -66,6 +68,8 @@ Word read_word(std::string_view text, const std::vector<NodeName>& nodes) {
         if (key == "promises") word.promises = word.can_promise = true;
         if (key == "can_promise") word.can_promise = true;
         if (key == "unsure") word.unsure = true;
+        if (key == "promoting") word.promoting = true;
+        if (key == "unelected") word.unelected = true;
         if (key == "sick") word.sick = from_name<Sickness>(value).value_or(Sickness::none);
         if (key == "misses_primary") word.misses = true;
         if (key == "above") word.above = term.value_or(0);

@@ -49,7 +49,9 @@ struct Word {
     // candidate: what it has now.
     std::optional<Progress> reached;
     Sickness sick = Sickness::none;
-    bool unsure = false;  // whether it can promise: its server has not told yet
+    bool unsure = false;     // whether it can promise: its server has not told yet
+    bool promoting = false;  // without a lease: its promotion has begun, and may restart the server
+    bool unelected = false;  // it is a second primary that pgcm did not promote
     bool operator==(const Word&) const = default;
 };
 

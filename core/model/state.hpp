@@ -40,6 +40,9 @@ struct State {
     std::optional<Pause> pause;              // as it was last known, also while nobody can be asked
     std::optional<TriedSwitchover> tried;
     std::optional<WallTime> gave_way;  // the local primary was sick, and was stopped for a healthier standby
+    // The other members' pg_hba.conf rejected this host at the last contact: it may have been removed while it was
+    // down.
+    bool locked_out = false;
 
     // durable: what binds this node where the cluster elects by promises
     bool by_promises = false;              // it does, as far as this agent knows
@@ -88,6 +91,10 @@ struct State {
     int starts_in_vain = 0;
     // The primary in whose history the WAL of the local standby was found not to be, when that was to follow it.
     std::optional<NodeName> parted_from;
+
+    std::optional<BootTime> sole_primary_seen_at;  // the last view with exactly one primary
+    // The timeline on which this agent saw the local server become a second primary while the first one kept running.
+    std::optional<Timeline> promoted_itself;
 
     std::optional<std::string> vetoed;  // what the hook before_promote said against the last promotion
     // The local server is proven stopped for a switchover: the lease goes to that node; and since when.

@@ -45,6 +45,8 @@ static void fields(JsonFields& f, Word& word) {
     f.optional("reached", word.reached);
     f.optional("sick", word.sick);
     f.optional("unsure", word.unsure);
+    f.rare("promoting", word.promoting);
+    f.rare("unelected", word.unelected);
 }
 
 static void fields(JsonFields& f, Promoted& promotion) {
@@ -190,6 +192,7 @@ void fields(JsonFields& f, State& state) {
     f.optional("pause", state.pause);
     f.optional("tried_switchover", state.tried);
     f.optional("gave_way", state.gave_way);
+    f.rare("locked_out", state.locked_out);
     f.optional("by_promises", state.by_promises);
     f.optional("promise", state.promise);
     f.optional("asked", state.asked);
@@ -222,6 +225,8 @@ void fields(JsonFields& f, State& state) {
     f.optional("hands_over_for_ms", state.hands_over_since);
     f.optional("starts_in_vain", state.starts_in_vain);
     f.optional("parted_from", state.parted_from);
+    f.rare("sole_primary_seen_age_ms", state.sole_primary_seen_at);
+    f.rare("promoted_itself", state.promoted_itself);
     f.optional("vetoed", state.vetoed);
     f.optional("operation", state.operation);
 }

@@ -37,6 +37,12 @@ static void fields(JsonFields& f, FailoverSlot& slot) {
     f.required("ready", slot.ready);
 }
 
+static void fields(JsonFields& f, HbaDigest& rule) {
+    f.required("line", rule.line);
+    f.required("hash", rule.hash);
+    f.rare("rejects", rule.rejects);
+}
+
 void fields(JsonFields& f, TimelineSwitch& step) {
     f.required("timeline", step.timeline);
     f.required("end", step.end);
@@ -116,6 +122,9 @@ static void fields(JsonFields& f, Observation& node) {
     f.optional("vote", node.vote);
     f.optional("inventory", node.inventory);
     f.optional("missing", node.missing);
+    f.rare("hides_agent_status", node.hides_agent_status);
+    f.rare("hba_rules", node.hba_rules);
+    f.rare("idle_slots", node.idle_slots);
 }
 
 void fields(JsonFields& f, LocalHost& host) {

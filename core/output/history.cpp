@@ -126,7 +126,7 @@ std::string state_text(const State& state, BootTime at, const Style& style) {
         line("last primary", fmt::format("{}, timeline {} at {}", printable(state.last_primary->str()),
                                          state.last_timeline ? to_string(*state.last_timeline) : "?",
                                          state.last_lsn ? to_string(*state.last_lsn) : "?"));
-    if (state.memory_lost) line("memory", "lost with its file");
+    if (state.memory_lost) line("state file", "missing");
     since("no primary", state.no_primary_since);
     since("two primaries", state.conflict_since);
     since("rejecting", state.rejecting_since);
@@ -161,7 +161,7 @@ std::string history_text(const History& history, const Style& style) {
             report.incident(*next++);
     }
     const auto text = report.text();
-    return head + "\n" + summary(history, style) + (text.empty() ? "\nnothing to tell of that time\n" : text);
+    return head + "\n" + summary(history, style) + (text.empty() ? "\nno entries in that period\n" : text);
 }
 
 }  // namespace pgcm::output

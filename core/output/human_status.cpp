@@ -24,7 +24,8 @@ Cell role_cell(Role role) {
 std::string head_line(const View& view, Verdict verdict, const Style& style) {
     const auto names = names_of(primaries_of(view));
     std::string out = painted(printable(view.cluster), Paint::bold, style);
-    out += "  " + painted(words(verdict), paint_of(verdict), style);
+    const auto state = is_shut_out(view, verdict) ? "login failed, primary unknown" : words(verdict);
+    out += "  " + painted(state, paint_of(verdict), style);
     if (!names.empty()) out += (verdict == Verdict::many_primaries ? "  primaries " : "  primary ") + names;
     return out + "  " + painted(time(view.taken_at), Paint::dim, style) + "\n";
 }
@@ -72,7 +73,7 @@ std::string inventory_tables(const View& view, const Style& style) {
 void add_voter(Table& table, const Observation& voter, bool is_witness, const View& view, milliseconds ttl) {
     const bool is_seen = voter.reach == Reach::accepting && voter.vote;
     const auto vote = is_seen ? *voter.vote : Vote{};
-    std::string holder = !is_seen ? "" : vote.stranger ? "a stranger" : "free";
+    std::string holder = !is_seen ? "" : vote.stranger ? "foreign session" : "free";
     std::string term, silent, lasts;
     if (vote.holder) {
         holder = printable(vote.holder->str()) + (vote.ripens ? ", not counted yet" : "");
@@ -102,7 +103,13 @@ std::string votes_table(const View& view, const Policy& policy, const Style& sty
            labelled("lease", votes.holder ? Paint::good : Paint::warn, words(votes), {style.color, 0});
 }
 
-std::string alert_lines(const Alerts& alerts, const Style& style) {
+std::string alert_lines(Alerts alerts, bool login_failed, const Style& style) {
+    // Nothing is known of roles and votes then.
+    if (login_failed)
+        std::erase_if(alerts, [](const Alert& alert) {
+            return alert.code == AlertCode::no_primary || alert.code == AlertCode::no_standby ||
+                   alert.code == AlertCode::lease_no_majority;
+        });
     std::string out;
     for (const auto& alert : alerts)
         out += labelled(name_of(alert.severity), output::paint_of(alert.severity), words(alert), style);
@@ -116,7 +123,7 @@ std::string status_table(const View& view, const Alerts& alerts, Verdict verdict
     const auto operation =
         view.operation ? "\n" + labelled("operation", Paint::warn, words(*view.operation, view.taken_at), style) : "";
     return head_line(view, verdict, style) + "\n" + nodes_table(view, style) + votes_table(view, policy, style) +
-           operation + inventory_tables(view, style) + alert_lines(alerts, style);
+           operation + inventory_tables(view, style) + alert_lines(alerts, is_shut_out(view, verdict), style);
 }
 
 std::string settings_table(const std::vector<NodeName>& nodes, const std::vector<SettingRow>& rows,

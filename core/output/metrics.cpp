@@ -106,7 +106,7 @@ void put_cluster(Writer& out, const View& view, const Alerts& alerts, Verdict ve
     for (const auto& [value, name] : enum_names<Severity>)
         out.sample(std::ranges::count(alerts, value, &Alert::severity), {{"severity", name}});
     if (alerts.empty()) return;
-    out.begin("pgcm_alert", "gauge", "1 for each standing alert.");
+    out.begin("pgcm_alert", "gauge", "1 for each active alert.");
     // Two alerts of one code may stand for one node (two slots), and a sample may come once.
     std::vector<std::pair<AlertCode, std::string>> told;
     for (const auto& alert : alerts) {
@@ -123,7 +123,7 @@ void put_nodes(Writer& out, const View& view) {
     };
     out.begin("pgcm_node_accepting", "gauge", "1 for a node that accepts connections.");
     all([&](const Observation& node) { out.sample(int{node.reach == Reach::accepting}, {{"node", node.node.str()}}); });
-    out.begin("pgcm_probe_seconds", "gauge", "How long the last look at a node took.");
+    out.begin("pgcm_probe_seconds", "gauge", "Duration of the last probe of a node.");
     all([&](const Observation& node) { out.sample(seconds(node.took), {{"node", node.node.str()}}); });
     out.begin("pgcm_lag_bytes", "gauge", "WAL that a standby is behind its primary.");
     all([&](const Observation& node) {
@@ -152,9 +152,9 @@ void put_lease(Writer& out, const View& view, const Figures& figures) {
 }
 
 void put_agent(Writer& out, const Figures& figures) {
-    out.gauge("pgcm_fresh", "1 while the agent's loop turns; without it no role is told.", int{figures.fresh});
-    if (figures.age) out.gauge("pgcm_turn_age_seconds", "Age of the loop's last turn.", seconds(*figures.age));
-    out.begin("pgcm_turn_seconds", "histogram", "How long the turns of the loop took.");
+    out.gauge("pgcm_fresh", "1 while the agent's loop runs; otherwise no role is reported.", int{figures.fresh});
+    if (figures.age) out.gauge("pgcm_turn_age_seconds", "Age of the loop's last iteration.", seconds(*figures.age));
+    out.begin("pgcm_turn_seconds", "histogram", "Duration of the loop's iterations.");
     for (std::size_t i = 0; i < Histogram::bounds.size(); ++i)
         out.sample(figures.turns.at_most[i], {{"le", fmt::format("{}", seconds(Histogram::bounds[i]))}}, "_bucket");
     out.sample(figures.turns.count, {{"le", "+Inf"}}, "_bucket");

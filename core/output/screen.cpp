@@ -79,7 +79,7 @@ std::string bar(const Copied& copied) {
 std::string_view how_it_is(const Screen& screen, const OperationFile& file, bool begun) {
     if (file.step == failed_step) return "failed";
     if (begun || (file.copied && is_fresh(*file.copied, screen.view.taken_at))) return "running";
-    return screen.without_agent.empty() ? "cut short" : "begun";
+    return screen.without_agent.empty() ? "interrupted" : "begun";
 }
 
 std::string operation_of(const Screen& screen, const Style& style) {

@@ -1,3 +1,4 @@
+#include "failover/promises.hpp"
 #include "output/story.hpp"
 
 #include <fmt/format.h>
@@ -276,6 +277,16 @@ std::string untold(const JournalRecord& record) {
     if (std::ranges::find(decision.reasons, Rule::members_differ, &Reason::rule) != decision.reasons.end())
         return "another configuration";
     if (state.sick_since || state.gave_way || decision.says.sick != Sickness::none) return "a sick node";
+    const auto needs_agent_status = [](const Reason& reason) {
+        return reason.rule == Rule::conflict_unelected || reason.rule == Rule::candidate_awaited;
+    };
+    const auto reports_unelected = [&](const Observation& node) {
+        return failover::word_of(node.node, view, policy).value_or(Word{}).unelected;
+    };
+    if (std::ranges::any_of(decision.reasons, needs_agent_status) || std::ranges::any_of(view.nodes, reports_unelected))
+        return "the status of another agent";
+    if (state.promoted_itself) return "a promotion outside pgcm";
+    if (state.locked_out) return "a rejected login";
     if (state.pause || (view.host && view.host->resumed)) return "a pause";
     for (const auto& node : view.nodes) {
         if (node.pause) return "a pause";

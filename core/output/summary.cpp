@@ -65,6 +65,10 @@ std::string replay_text(const View& view, const Observation& node, const NodeSum
     const auto* primary = seen.follows ? view.find(*seen.follows) : serving.size() == 1 ? serving.front() : nullptr;
     // On an idle primary the last transaction is old and nothing is behind.
     if (primary != nullptr && primary->written && *node.replayed >= *primary->written) return "";
+    // The nodes are not probed at the same instant, and even an idle primary writes a few records.
+    constexpr std::uint64_t wal_page = 8192;
+    const bool replayed_all = node.replayed >= node.received && !node.replays_own_wal;
+    if (replayed_all && (primary == nullptr || (seen.streaming && seen.lag_bytes < wal_page))) return "";
     return duration(*node.replay_age);
 }
 

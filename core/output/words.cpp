@@ -19,45 +19,44 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::primary_heard_by_standby,
      "{node|a standby} still receives from the primary[ {primary}][, last {age_ms} ago]"},
     {Rule::promotion_under_way, "{node|a standby} is being promoted by a switchover"},
-    {Rule::no_primary, "no node is an accepting primary[ for {since_ms} now]"},
+    {Rule::no_primary, "no primary accepts connections[ for {since_ms} now]"},
     {Rule::many_primaries, "more than one node is primary[, {count} of them][: {names}]"},
     {Rule::no_local_node, "this host has no node of the cluster, so there is nothing to do on it"},
-    {Rule::operation_running, "{operation|an operation} still runs on {node|this node}, so nothing else begins"},
+    {Rule::operation_running, "waiting for {operation|an operation} to finish on {node|this node}"},
     {Rule::members_changed,
-     "the cluster has a newer list of members[, {members}]; {node|this node} does nothing before its agent has read "
-     "it"},
+     "the membership has changed[ to version {members}]; {node|this node} waits until its agent has loaded it"},
     {Rule::members_differ,
      "the agent of {node|another node} has other voters in its configuration, so that two nodes could get the lease; "
      "make "
      "pgcm.toml the same on every host, and reload the agents"},
     {Rule::operation_unfinished,
-     "{operation|an operation} on {node|the node} was interrupted[ at its step {step}][, attempt {attempts}], so its "
-     "data directory may be incomplete; its agent, or `pgcm demote` on its host, finishes this when another node is "
-     "primary"},
+     "{operation|an operation} on {node|the node} was interrupted[ at step {step}][, attempt {attempts}], so its data "
+     "directory may be incomplete; its agent, or `pgcm demote` on its host, resumes it when another node is primary"},
     {Rule::manual_mode,
-     "failover.mode is manual, so a person must promote {node|this node}: by `pgcm promote`, or with a lease by "
-     "failover.mode = \"auto\" and a reload of its agent"},
-    {Rule::retry_later, "{action|the action} failed before, and is tried again later[, in {left_ms}]"},
+     "failover.mode is manual, so the operator must promote {node|this node}: run `pgcm promote`, or with a lease set "
+     "failover.mode = \"auto\" and reload its agent"},
+    {Rule::retry_later, "{action|the action} failed and will be retried[ in {left_ms}]"},
     {Rule::hook_vetoed, "the hook before_promote of {node|this node} forbids its promotion[: {message}]"},
     {Rule::paused,
      "the cluster is paused by {by|somebody}[, for {since_ms} now][, {left_ms} left][: {why}]; nothing is started, "
      "stopped or promoted"},
     {Rule::pause_ends,
      "the pause[ by {by}] was ended on {node|this node} while there was no primary, and is removed now"},
-    {Rule::primary_sick, "{node|the primary} is sick[ ({why})][, and gives way to a healthier standby in {left_ms}]"},
+    {Rule::primary_sick,
+     "{node|the primary} is unhealthy[ ({why})][, and steps down for a healthy standby in {left_ms}]"},
     {Rule::no_healthier_standby, "no standby is known to be healthier, so the primary stays"},
-    {Rule::leaves_lead_to_others, "this node is sick[ ({why})], so it leaves the lead to others[, {left_ms} left]"},
+    {Rule::leaves_lead_to_others,
+     "this node is unhealthy[ ({why})] and defers to the other candidates[, {left_ms} left]"},
     {Rule::switchover_asked, "{by|somebody} asked for a switchover[ from {from}][ to {node}]"},
     {Rule::switchover_failed, "the switchover to {node|the standby} was tried and failed[: {message}]"},
     {Rule::not_streaming, "{node|the standby} does not stream from the primary[ {primary}]"},
     {Rule::target_lags, "{node|the standby} is {lag_bytes|far} behind the primary[, and {most_bytes} are allowed]"},
-    {Rule::agent_missing, "no agent of {node|the node} is seen on the primary; `pgcm watch` must run there"},
-    {Rule::slots_behind,
-     "{node|the standby} has no copy yet of the logical slots that subscribers of the primary use[: {slots}]"},
+    {Rule::agent_missing, "the agent of {node|the node} is not connected; `pgcm watch` must run there"},
+    {Rule::slots_behind, "{node|the standby} has not synchronized the failover slots of the primary yet[: {slots}]"},
     {Rule::lease_held, "{node|this node} holds the lease[, {votes} votes held][, {needed} needed][, {left_ms} left]"},
     {Rule::lease_expires,
      "the lease of {node|this node} is about to end or has ended[, {left_ms} left], so its server is stopped"},
-    {Rule::lease_sought, "this node seeks the lease[: {votes} votes held][, {needed} needed][, {left_ms} left]"},
+    {Rule::lease_sought, "this node is acquiring the lease[: {votes} votes held][, {needed} needed][, {left_ms} left]"},
     {Rule::lease_ripens,
      "this node holds enough locks for the lease, but a new lock counts only after lease.ttl[: {votes} votes held][, "
      "{needed} needed]"},
@@ -74,91 +73,91 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
      "the clocks of the voters show that the host of {node|this node} was suspended, so its lease is not valid any "
      "more"},
     {Rule::promotes_without_lease,
-     "a promotion by hand has no lease[, {holder} has it]; the agent of this node stops the new primary if it cannot "
-     "get the lease"},
+     "a manual promotion has no lease[, {holder} holds it]; the agent of this node stops the new primary if it cannot "
+     "acquire the lease"},
     {Rule::memory_lost, "{node|this node} has lost its state file, so it is not elected before it has seen a primary"},
     {Rule::rank_waits, "another standby with the same data goes first[, this one has rank {rank}][, {left_ms} left]"},
-    {Rule::looks_again_with_lease,
-     "{node|a voter} has given its vote, and must be looked at once more before the promotion"},
+    {Rule::looks_again_with_lease, "{node|a voter} has voted, and is probed once more before the promotion"},
     {Rule::standbys_missing,
-     "{node|the standby} may lack an acknowledged commit, so sync.strict forbids its promotion[; nodes that certainly "
-     "have nothing more: {in_hand}][, needed: {needed}][, synchronous_standby_names was {names:q}]; bring back the "
-     "nodes that are missing"},
+     "{node|the standby} may lack an acknowledged commit, so sync.strict forbids its promotion[; nodes confirmed to "
+     "have no newer WAL: {in_hand}][ of {needed} required][, synchronous_standby_names was {names:q}]; start the "
+     "missing nodes"},
     {Rule::standbys_enough,
-     "{node|the standby} certainly has every acknowledged commit[; nodes that certainly have nothing more: "
-     "{in_hand}][, needed: {needed}][, synchronous_standby_names was {names:q}]"},
+     "{node|the standby} has every acknowledged commit[; nodes confirmed to have no newer WAL: {in_hand}][ of {needed} "
+     "required][, synchronous_standby_names was {names:q}]"},
     {Rule::commits_may_be_lost,
-     "{node|the standby} may lack an acknowledged commit[; nodes that certainly have nothing more: {in_hand}][, "
-     "needed: {needed}][, synchronous_standby_names was {names:q}]"},
+     "{node|the standby} may lack an acknowledged commit[; nodes confirmed to have no newer WAL: {in_hand}][ of "
+     "{needed} required][, synchronous_standby_names was {names:q}]"},
     {Rule::standbys_attached,
-     "too few standbys have ended their streams from the lost primary[: {parted} have ended][, {needed} needed]"},
+     "too few standbys have detached from the old primary[: {parted} detached][, {needed} needed]"},
     {Rule::standbys_parted,
-     "the standbys have left the lost primary for an election; {node|this server} was started after that, so it must "
-     "be elected"},
+     "the standbys have detached from {node|this server} for an election, so it cannot remain primary"},
     {Rule::gives_way_to_candidate,
-     "{node|a candidate} has the vote of this standby[ and the term {term}], so the standby ends its stream from the "
-     "lost primary"},
-    {Rule::promises_to_candidate, "{node|a standby} is promised to be followed[ with the term {term}]"},
+     "this standby voted for {node|a candidate}[ in term {term}], and detaches from the old primary"},
+    {Rule::promises_to_candidate, "promised[ term {term}] to candidate {node|of the election}"},
     {Rule::promises_sought, "{node|this node} needs more promises[: {given}][ of {needed}]"},
-    {Rule::primary_missed_by_few, "too few nodes have lost the primary[: {missed_by}][, {needed} needed]"},
-    {Rule::agent_sees_to_it, "the agent of {node|the primary} starts its server again or hands over"},
-    {Rule::mark_missing, "the catalog of {node|the primary} has no mark for this timeline, and gets one"},
+    {Rule::primary_missed_by_few, "too few nodes report the primary as unreachable[: {missed_by}][, {needed} needed]"},
+    {Rule::agent_sees_to_it, "waiting for the agent of {node|the primary} to restart its server or hand over"},
+    {Rule::mark_missing, "{node|the primary} has no promotion marker for its timeline yet"},
     {Rule::primary_without_lease,
      "{node|the primary} does not have the lease, so it cannot begin a switchover, and with sync.strict no standby "
      "begins to follow it"},
     {Rule::sync_not_ready,
-     "synchronous_standby_names of {node|this standby} is not what it must be when it is promoted[: {from:q}]"
-     "[ instead of {to:q}]"},
+     "synchronous_standby_names of {node|this standby} is not prepared for a promotion[: {from:q}][ instead of "
+     "{to:q}]"},
     {Rule::waits_as_standby,
      "{node|the local server} was primary but has no lease, so it is started as a standby and waits"},
-    {Rule::other_mark,
-     "{node|the node} has the mark of another promotion to the same timeline[, {timeline}], so it has another history"},
+    {Rule::other_mark, "{node|the node} has diverged: its timeline[ {timeline}] comes from a different promotion"},
     {Rule::mark_awaited,
-     "{node|the primary} has not shown the mark of its promotion yet[, to timeline {timeline}], so it may have another "
-     "history than this standby"},
+     "waiting for the promotion marker of {node|the primary}[ for timeline {timeline}], to rule out diverged WAL"},
     {Rule::vote_needed,
-     "{node|this node} must be rebuilt, but its server stays up for now, because its vote is needed[: {others} others "
-     "can vote][, {needed} are a majority]"},
-    {Rule::failover_after_running, "the primary has not been gone for failover_after yet[, {left_ms} left]"},
+     "stopping {node|this node} is postponed, because the primary needs its vote[: {others} other votes][, {needed} "
+     "needed]"},
+    {Rule::failover_after_running, "waiting for timing.failover_after before an election[, {left_ms} left]"},
     {Rule::network_down, "the network of {node|this host} is down[: {message}]"},
-    {Rule::network_unknown, "the network of {node|this host} could not be judged[: {message}]"},
-    {Rule::observation_stale, "the last look at {node|a node} is too old to decide on[ ({age_ms})]"},
-    {Rule::never_saw_primary, "this agent never saw a primary, so how far {node|the node} lags is not known"},
+    {Rule::network_unknown, "could not check the network of {node|this host}[: {message}]"},
+    {Rule::observation_stale, "waiting for a new probe of {node|a node}[, the last one is {age_ms} old]"},
+    {Rule::never_saw_primary, "the lag of {node|the node} is unknown, because this agent has not seen a primary"},
     {Rule::nofailover, "{node|the node} is configured as nofailover"},
     {Rule::not_standby, "{node|the node} is not a standby[, its role is {role}]"},
-    {Rule::not_primary, "{node|the node} is not an accepting primary"},
+    {Rule::not_primary, "{node|the node} is not a running primary"},
     {Rule::not_accepting, "{node|the node} does not accept connections[ ({reach})][: {message}]"},
-    {Rule::position_unknown, "how far {node|the node} has come in the WAL is not known"},
+    {Rule::position_unknown, "the WAL position of {node|the node} is unknown"},
     {Rule::promotion_unknown,
-     "{node|this node} does not know of which promotion its WAL is, so it promises nothing; if nobody else leads, a "
-     "person must choose the next primary"},
+     "{node|this node} cannot determine the term of its current timeline, so it gives no promise; if no other node "
+     "takes over, the operator must choose the next primary"},
     {Rule::replays_own_wal,
-     "{node|a standby} was started and still replays WAL from its own disk[, at {replayed}]; it may have more than it "
-     "shows, so the election waits for it"},
+     "{node|a standby} is still replaying its local WAL after a start[, at {replayed}]; the election waits for its "
+     "final position"},
+    {Rule::candidate_awaited, "the election waits for {node|a standby}, which is restarting or being promoted"},
+    {Rule::locked_out,
+     "the other members rejected {node|this node} by pg_hba.conf, so it may have been removed and does not become "
+     "primary"},
     {Rule::system_differs,
      "{node|the node} belongs to another cluster[: its system identifier is {system_identifier}][, not {expected}]"},
     {Rule::older_than_last_seen,
-     "{node|the node} is older than the cluster was when this agent last saw a primary[: timeline {timeline}][, last "
-     "seen {last_timeline}]"},
+     "{node|the node} is on an older timeline than the last known primary[: timeline {timeline}][, last seen "
+     "{last_timeline}]"},
     {Rule::lag_over_max,
      "{node|the node} is too far behind the last primary[: {lag_bytes}][, max_lag is {max_lag_bytes}]"},
     {Rule::better_standby,
-     "{best|another standby} is better than {node|the node}[: timeline {best_timeline} at {best_lsn}, not timeline "
-     "{timeline} at {lsn}]"},
+     "{best|another standby}[ (timeline {best_timeline} at {best_lsn})] ranks above {node|the node}[ (timeline "
+     "{timeline} at {lsn})] by WAL position, then priority, then node order"},
     {Rule::best_standby, "{node|the node} is the best standby[: timeline {timeline} at {lsn}]"},
     {Rule::only_standby, "{node|the node} is the only standby that can take over[: timeline {timeline} at {lsn}]"},
     {Rule::not_managed, "postgres.managed is off, so {node|the local server} is neither started nor stopped"},
-    {Rule::local_process_runs, "the server of {node|this node} runs but does not accept[ ({reach})][: {message}]"},
+    {Rule::local_process_runs,
+     "the server of {node|this node} is running but does not accept connections[ ({reach})][: {message}]"},
     {Rule::local_unknown, "the state of the server of {node|this node} is not known[: {message}]"},
     {Rule::data_directory_missing, "the data directory of {node|this node} is missing or empty"},
     {Rule::broken_by_rewind,
      "a pg_rewind was interrupted on {node|this node}, so its data directory cannot be started"},
     {Rule::start_standby, "{node|the local server} is a standby that is down, and is started as one"},
     {Rule::standby_does_not_start,
-     "{node|the local server} is a standby that ended after each start[, {starts} of them], before it accepted "
-     "connections, so it is rewound or cloned"},
+     "{node|the local server} is a standby that exited before accepting connections[, {starts} times], so it is "
+     "rewound or cloned"},
     {Rule::start_primary,
-     "{node|the local server} was primary and no other primary is in view, so it is started as primary"},
+     "{node|the local server} was primary and no other primary is reachable, so it is started as primary"},
     {Rule::start_grace, "{node|the local server} was started a moment ago[, {left_ms} left to accept connections]"},
     {Rule::start_timed_out, "{node|the local server} has accepted no connection for primary_start_timeout"},
     {Rule::hand_over_after_crash,
@@ -166,35 +165,36 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::former_primary_rejoins,
      "{node|the local server} was primary, but {primary|another node} is primary now, so it rejoins as a standby"},
     {Rule::another_primary_lives,
-     "{node|another node} shows that a primary[, {primary},] lives[: {message}], so the local server is not started as "
-     "a second one"},
-    {Rule::conflict_wait, "two primaries: {keeps|the other} stays, {node|this one} gives way[ in {left_ms}]"},
-    {Rule::conflict_keeps, "two primaries: {node|this one} stays, the other has to give way"},
+     "{node|another node} indicates that a primary[, {primary},] may be running[: {message}], so the local server is "
+     "not started as a second one"},
+    {Rule::conflict_wait, "two primaries: {keeps|the other} stays, {node|this one} steps down[ in {left_ms}]"},
+    {Rule::conflict_keeps, "two primaries: {node|this one} stays, the other must step down"},
     {Rule::conflict_loses, "two primaries: {keeps|the other} stays, so {node|this one} becomes its standby"},
-    {Rule::conflict_manual, "two primaries, and conflict.keep is manual, so a person has to choose (`pgcm demote`)"},
+    {Rule::conflict_manual, "two primaries, and conflict.keep is manual: run `pgcm demote` on the one to discard"},
     {Rule::conflict_undecided,
-     "there are two primaries, and a value that decides which one stays is not known[ (conflict.keep = {keep})]"},
+     "two primaries, and the timeline or size that decides between them is unknown[ (conflict.keep = {keep})]"},
+    {Rule::conflict_unelected,
+     "two primaries, and {node|one of them} was not promoted by pgcm: run `pgcm demote` on the one to discard"},
     {Rule::follows, "this standby follows {node|the primary}"},
     {Rule::streams_by_other_name,
      "{node|the standby} streams with an application_name that is not its node's name[, {name}], so "
      "synchronous_standby_names does not match it; its primary_conninfo gets the node's name"},
     {Rule::follows_wrong_node, "{node|this standby} points at {from|no node}, not at {to|the primary}"},
     {Rule::not_streaming_yet,
-     "this standby points at {node|the primary} but does not stream[, for {since_ms} now]"
-     "[; its slot {lost_slot} has lost WAL there, so it is cloned anew]"},
+     "this standby points at {node|the primary} but does not stream[, for {since_ms} now][; its slot {lost_slot} was "
+     "invalidated, so it needs the archive or a re-clone]"},
     {Rule::diverged,
      "{node|this standby} has WAL that the primary does not have[: timeline {timeline} at {lsn}, the primary is on "
      "{primary_timeline}]"},
-    {Rule::rebuild_asked, "{by|somebody} asked for {node|this standby} to be copied anew"},
-    {Rule::restart_asked, "{by|somebody} asked for the server of {node|this node} to be restarted"},
+    {Rule::rebuild_asked, "{by|the operator} requested a re-clone of {node|this standby}"},
+    {Rule::restart_asked, "{by|the operator} requested a restart of {node|this node}"},
     {Rule::retry_interval_high,
      "wal_retrieve_retry_interval of {node|this standby} is {from|high}, which delays a promotion[; {to} is enough]"},
     {Rule::replay_delay_differs,
-     "{node|this copy} replays {from_ms|with another delay} behind the primary, and the configuration says "
-     "{to_ms|another one}"},
+     "recovery_min_apply_delay of {node|this standby}[, {from_ms},] differs from the configured delay[, {to_ms}]"},
     {Rule::replay_delayed,
-     "{node|this copy} replays the WAL of its own disk first, as late as its delay says, and streams again after that"},
-    {Rule::sync_right, "synchronous_standby_names of {node|the primary} is right[: {names:q}]"},
+     "{node|this delayed standby} replays its local WAL with the configured delay before it streams again"},
+    {Rule::sync_right, "synchronous_standby_names of {node|the primary} needs no change[: {names:q}]"},
     {Rule::sync_changes, "synchronous_standby_names of {node|the primary} changes[ from {from:q}][ to {to:q}]"},
     {Rule::sync_degrade_wait,
      "commits on {node|the primary} wait for standbys that do not stream[: {names:q}]; they stop waiting[ in "
@@ -205,7 +205,7 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
      "commits continue to wait for as many standbys as before[ ({names:q})], until {node|a standby} knows the smaller "
      "number: its agent must run with the new sync.count"},
     {Rule::slots_not_synced,
-     "{node|this standby} does not copy the logical slots of the primary yet[, and has old ones of its own: "
+     "{node|this standby} does not synchronize the failover slots of the primary yet[, and has stale ones of its own: "
      "{slots}][: primary_conninfo has no {missing}]"},
     {Rule::standby_slots_change,
      "synchronized_standby_slots of {node|the primary} changes to the slots of the standbys that stream[: {to:q}]"},
@@ -213,22 +213,24 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
 
 constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::no_primary,
-     "no node is an accepting primary; `pgcm elect` tells which standby could be promoted, and what prevents that"},
+     "no primary accepts connections; run `pgcm elect` to see which standby could be promoted, and what prevents it"},
     {AlertCode::many_primaries,
      "more than one node is primary[: {names}]; keep clients on one of them and turn the others into standbys"
      " (`pgcm demote`)"},
-    {AlertCode::no_standby, "no standby accepts connections, so none could take over; bring one back"},
+    {AlertCode::no_standby,
+     "no standby accepts connections, so a failover is impossible; start a standby, or add one with `pgcm join`"},
     {AlertCode::node_unreachable,
-     "{node|a node} does not accept connections[ ({reach})][: {message}][ (SQLSTATE {sqlstate})];"
-     " look at its server, its host and the network between"},
+     "{node|a node} does not accept connections[ ({reach})][: {message}][ (SQLSTATE {sqlstate})]; check its host and "
+     "the network, and run `pgcm history` there"},
     {AlertCode::witness_unreachable,
-     "the witness {node|of this cluster} does not answer[ ({reach})][: {message}][ (SQLSTATE {sqlstate})], so its vote"
-     " cannot be had; look at its server, its host and the network between"},
+     "the witness {node|of this cluster} cannot vote[ ({reach})][: {message}][ (SQLSTATE {sqlstate})]; check its "
+     "server, its host and the network"},
     {AlertCode::not_following,
      "{node|a standby} does not stream from the primary[, it points at {upstream}]; see its log, or run `pgcm follow`"
      " there"},
     {AlertCode::lag,
-     "{node|a standby} is {lag_bytes|far} behind the primary; look at its disk, network and long queries"},
+     "{node|a standby} is {lag_bytes|far} behind the primary; check its disk and network, and pg_stat_activity for "
+     "long queries"},
     {AlertCode::replay_paused,
      "replay is paused on {node|a standby}; resume it with SELECT pg_wal_replay_resume(), unless its log names "
      "settings that are too low: the server would stop"},
@@ -237,96 +239,116 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "pauses the replay; set it to the primary's value there by ALTER SYSTEM SET and restart that server, and do not "
      "resume the replay"},
     {AlertCode::system_differs,
-     "{node|a node} belongs to another cluster[: its system identifier is {system_identifier}][, not {expected}];"
-     " take it out of the configuration or clone it anew"},
+     "{node|a node} belongs to another cluster[: its system identifier is {system_identifier}][, not {expected}]; "
+     "remove it with `pgcm remove`, or re-clone it"},
     {AlertCode::diverged,
      "{node|a standby} has WAL that the primary does not have[: timeline {timeline} at {lsn}, the primary is on "
      "{primary_timeline}][, begun by another promotion, {promotion}]; run `pgcm demote` there to rebuild it"},
     {AlertCode::lease_no_majority,
-     "too few voters can vote[: {within_reach}][ of {voters}][, {needed} needed], so no standby could get the lease "
-     "and take over; bring nodes and witnesses back"},
+     "too few voters can vote[: {within_reach}][ of {voters}][, {needed} needed], so no node can acquire the lease; "
+     "start the missing nodes and witnesses"},
     {AlertCode::lease_stranger,
-     "a session that is not pgcm's[ ({session})] holds the lock of the lease on {node|a voter}, whose vote nobody can"
-     " get; end that session, and give pgcm a database of its own (cluster.dbname)"},
+     "a foreign session[ ({session})] holds the advisory lock of the lease on {node|a voter}, which therefore cannot "
+     "vote; end it with pg_terminate_backend(), and give pgcm a database of its own (cluster.dbname)"},
     {AlertCode::lease_without_primary,
-     "{node|a node} holds a majority of the votes[, {votes}][ with {needed} needed], but is not an accepting primary: "
-     "it is being promoted or started, or its server hangs; if this lasts longer than timing.primary_start_timeout, "
-     "read the log of its agent"},
+     "{node|a node} holds a majority of the votes[, {votes}][ with {needed} needed], but is not a running primary: it "
+     "is being promoted or started, or its server hangs; if this lasts longer than timing.primary_start_timeout, run "
+     "`pgcm history` there"},
     {AlertCode::primary_without_lease,
      "{node|the primary} does not hold a majority of the votes[: {votes} held][, {needed} needed], and its agent stops "
      "the server if it cannot get them; check that the agent runs"},
     {AlertCode::sync_degraded,
-     "{node|the primary} has too few synchronous standbys[, {synchronous} of {wanted}]"
-     "[, synchronous_standby_names is {names:q}][, and the standbys are called {applications} there]; bring standbys "
-     "back or start their agents, until then a commit may be on one node only"},
+     "{node|the primary} has too few synchronous standbys[, {synchronous} of {wanted}][, synchronous_standby_names is "
+     "{names:q}][, application names: {applications}]; start the standbys and their agents: until then commits wait "
+     "(sync.strict) or exist on one node only"},
     {AlertCode::commits_wait,
-     "a commit on {node|the primary} waits for a synchronous standby[, for {wait_ms} now]"
-     "[, synchronous_standby_names is {names:q}][, and the standbys are called {applications} there]; bring back the"
-     " standbys that it names, or change sync.mode in pgcm.toml"},
+     "a commit on {node|the primary} waits for a synchronous standby[, for {wait_ms} now][, synchronous_standby_names "
+     "is {names:q}][, application names: {applications}]; start those standbys, or change sync.mode in pgcm.toml"},
     {AlertCode::writes_refused,
      "{node|the primary} refuses writes, because its default_transaction_read_only is on; turn it off by ALTER SYSTEM "
      "RESET and pg_reload_conf(), or where the configuration file or the role sets it"},
     {AlertCode::configuration_differs,
-     "the agent of {node|another node} has another configuration than this host[: {there} there][, {here} here]; make "
-     "pgcm.toml the same on every host, and reload the agents"},
+     "the configuration of the agent of {node|another node} differs from this host's[: {there} there][, {here} here]; "
+     "make pgcm.toml the same on every host, and run `systemctl reload pgcm-watch`"},
     {AlertCode::slot_retains_wal,
-     "the slot {slot|of a standby} on {node|a node} retains {retained_bytes|much} of WAL;"
-     " bring its standby back, drop it, or set max_slot_wal_keep_size"},
+     "the slot {slot|of a standby} on {node|a node} retains {retained_bytes|a lot} of WAL; start its consumer, drop it "
+     "with pg_drop_replication_slot(), or set max_slot_wal_keep_size"},
     {AlertCode::slot_lost,
-     "the slot {slot|of a standby} on {node|a node} has lost WAL that its standby needs; rebuild that standby and"
-     " recreate the slot"},
+     "the slot {slot|of a standby} on {node|a node} was invalidated, because its WAL was removed; re-clone its standby "
+     "with `pgcm rebuild`"},
     {AlertCode::wal_grows,
-     "pg_wal on {node|a node} has grown[ to {wal_bytes}][ in {wal_files} files]; look at archiving, slots and free "
-     "space"},
-    {AlertCode::clock_skew, "the clock of {node|a node} is off[ by {skew_ms}]; look at its time synchronisation"},
+     "pg_wal on {node|a node} has grown[ to {wal_bytes}][ in {wal_files} files]; check pg_stat_archiver, "
+     "pg_replication_slots and the free space"},
+    {AlertCode::clock_skew,
+     "the clock of {node|a node} is off[ by {skew_ms}]; check its time synchronization with `timedatectl`"},
     {AlertCode::missing_grant,
-     "pgcm may not read {fields|everything} on {node|a node}[ without {grant}]; grant that to its role"},
-    {AlertCode::disk_stalled, "the data directory of {node|this node} does not answer; look at its disk"},
+     "pgcm may not read {fields|everything} on {node|a node}[ without {grant}]; `pgcm config check` prints the GRANT"},
+    {AlertCode::disk_stalled, "the data directory of {node|this node} does not respond; check its storage and `dmesg`"},
     {AlertCode::disk_unwritable,
-     "the server of {node|this node} cannot write to its disk[: {message}]; make room, or look at its file system"},
+     "the server of {node|this node} cannot write to its disk[: {message}]; free disk space, or check whether the file "
+     "system is read-only"},
     {AlertCode::answers_late,
-     "{node|this node} answers late, also to its own agent; look at its memory, processor and disk"},
+     "{node|this node} responds slowly, even to its own agent; check its memory, CPU and disk load"},
     {AlertCode::packets_lost,
-     "the network loses packets between {node|this node} and all others; look at its network interface"},
+     "the network loses packets between {node|this node} and all others; check its interface with `ip -s link`"},
     {AlertCode::gave_way,
-     "{node|a node} was sick as a primary a short time ago, and a standby took over; its log tells why"},
+     "{node|a node} recently stepped down as primary because it was unhealthy; run `pgcm history` there for the cause"},
     {AlertCode::network_down,
-     "the network of {node|this host} is down[: {message}]; look at its interface and arbiters"},
+     "the network of {node|this host} is down[: {message}]; check network.interface and network.arbiters"},
     {AlertCode::state_unwritable,
-     "the agent of {node|this node} cannot keep its state[: {message}]; look at free space and rights in state.dir"},
+     "the state directory of {node|this node} is full or not writable[: {message}]; check the free space and "
+     "permissions of state.dir"},
     {AlertCode::state_unreadable,
-     "the state file of {node|this node} could not be read, so it is not elected before it has seen a primary; its"
-     " agent's log tells what is wrong with the file"},
+     "the state file of {node|this node} could not be read, so it is not elected before it has seen a primary; see "
+     "`journalctl -u pgcm-watch` for the cause"},
     {AlertCode::guard_missing,
-     "the guard of {node|this node} does not run, so nothing would stop the server if the agent froze; restart the "
-     "agent"},
+     "the guard of {node|this node} is not running, so nothing would stop the server if the agent froze; run "
+     "`systemctl restart pgcm-watch` there"},
     {AlertCode::operation_failed,
-     "{operation|an operation} failed on {node|this node}[: {message}]; the log of its agent tells more"},
+     "{operation|an operation} failed on {node|this node}[: {message}]; run `pgcm history` there for details"},
     {AlertCode::paused,
      "the cluster is paused by {by|somebody}[, for {since_ms} now][, {left_ms} left][: {why}]; `pgcm resume` ends "
      "that"},
     {AlertCode::hook_failed,
-     "the hook {hook|of the configuration} of {node|this node} failed[ on {event}][: {message}]; run it by hand, and"
-     " look at its output in the agent's log"},
+     "the hook {hook|of the configuration} of {node|this node} failed[ on {event}][: {message}]; see `journalctl -u "
+     "pgcm-watch` for its output"},
     {AlertCode::hook_vetoed,
      "the hook before_promote of {node|this node} forbids its promotion[: {message}]; solve the problem that the hook "
      "names, or remove the hook from the configuration and reload the agent"},
     {AlertCode::disk_full,
-     "only {free_bytes|little}[ of {size_bytes}] is free on the disk of {node|this node}'s server, which stops when it"
-     " is full; look at pg_wal, slots and archiving, and make room"},
+     "the data disk of {node|this node} is nearly full[: {free_bytes}][ of {size_bytes} free]; free disk space, and "
+     "check pg_replication_slots and pg_stat_archiver for retained WAL"},
     {AlertCode::logical_slots_missing,
-     "the logical slots of {node|the primary}[, {slots},] are not kept on {standbys|its standbys}, so their subscribers"
-     " stop after a change of the primary; create them there then, and drop the old ones, which keep WAL"},
+     "the logical slots of {node|the primary}[, {slots},] do not exist on {standbys|its standbys}, so their "
+     "subscribers stop after a failover; recreate them on the new primary then, and drop the old ones, which retain "
+     "WAL"},
+    {AlertCode::agent_missing,
+     "the agent of {node|a node} is not running or not responding, so that node takes no part in a failover; run "
+     "`systemctl restart pgcm-watch` there"},
+    {AlertCode::agent_status_hidden,
+     "agents cannot exchange their status on {node|a node}, which slows a failover and hides alerts; run ALTER ROLE "
+     "pgcm SET track_activities = on, keep track_activity_query_size at 512 or more, and reload the agents"},
+    {AlertCode::hba_differs,
+     "pg_hba.conf of {node|a standby} could lock clients out after a failover[: the rule in line {line} on {only_on} "
+     "exists only there]; make the rules equal, and run SELECT pg_reload_conf()"},
+    {AlertCode::binary_replaced,
+     "the server of {node|a node} runs from a binary that was replaced or deleted; restart it with `pgcm restart "
+     "NODE`"},
+    {AlertCode::wal_unarchived,
+     "{node|a node} has saved WAL files that are missing in the archive[, in {path}]; archive them, then delete their "
+     "directory, which `pgcm history` names there"},
+    {AlertCode::wal_diverged,
+     "{node|a node} was a second primary, and the WAL of its discarded commits was saved[ in {path}]; inspect it with "
+     "pg_waldump, then delete its directory, which `pgcm history` names there"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({
-    {ActionKind::start, "start the server of {node|this node} as it stands"},
-    {ActionKind::fence, "stop the server of {node|this node} until no process of it is left"},
+    {ActionKind::start, "start the server of {node|this node}"},
+    {ActionKind::fence, "fence {node|this node}: stop all processes of its server"},
     {ActionKind::start_as_standby, "start the server of {node|this node} as a standby, without an upstream"},
     {ActionKind::promote, "promote {node|the local standby} to primary"},
-    {ActionKind::mark, "write the mark of a promotion into the catalog of {node|the primary}"},
-    {ActionKind::detach,
-     "end the stream of {node|the local standby}, so that the old primary cannot acknowledge commits with it"},
+    {ActionKind::mark, "write the promotion marker on {node|the primary}"},
+    {ActionKind::detach, "detach {node|the local standby}, so that it confirms no more commits of the old primary"},
     {ActionKind::adopt,
      "point {node|the standby}, whose agent does not run, at this node, which is about to be promoted"},
     {ActionKind::follow, "point the local standby at {node|the primary}"},
@@ -334,13 +356,13 @@ constexpr auto actions = std::to_array<Sentence<ActionKind>>({
     {ActionKind::set_sync_names, "set synchronous_standby_names of {node|the primary}[ to {value:q}]"},
     {ActionKind::set_retry_interval, "set wal_retrieve_retry_interval of {node|the local standby}[ to {value:q}]"},
     {ActionKind::set_replay_delay, "set recovery_min_apply_delay of {node|the local standby}[ to {value} ms]"},
-    {ActionKind::give_way, "stop the local primary, which is sick, so that {node|a standby} takes over"},
+    {ActionKind::give_way, "stop the unhealthy local primary, so that {node|a standby} takes over"},
     {ActionKind::switchover, "stop the local primary and hand over to {node|the standby}"},
     {ActionKind::decline_switchover, "decline the switchover to {node|the standby}[: {value}]"},
     {ActionKind::end_pause, "remove the pause from the catalog"},
     {ActionKind::restart, "restart the server of {node|this node}"},
     {ActionKind::sync_slots,
-     "copy the logical slots of the primary to {node|the local standby}[, in the place of its own {value}]"},
+     "synchronize the failover slots of the primary to {node|the local standby}[, replacing its own {value}]"},
     {ActionKind::set_standby_slots, "set synchronized_standby_slots of {node|the local primary}[ to {value:q}]"},
 });
 
@@ -378,12 +400,14 @@ std::string words(const Alert& alert) {
         of_reach && std::find(alert.facts.begin(), alert.facts.end(),
                               Fact{"reach", std::string(name_of(Reach::rejecting))}) != alert.facts.end();
     return fill(pattern.substr(0, semicolon), alert.node, alert.facts) +
-           std::string{rejects ? "; act on what it says" : pattern.substr(semicolon)};
+           std::string{rejects ? "; check its server log, and run `pgcm config check`" : pattern.substr(semicolon)};
 }
 
 std::string words(const Action& action) {
-    const bool is_a_number = action.kind == ActionKind::switchover;  // the request's, for machines
-    const bool has_value = action.kind == ActionKind::set_sync_names || (!action.value.empty() && !is_a_number);
+    // The id of a request, or the code of a cause.
+    const bool is_internal =
+        action.kind == ActionKind::switchover || action.kind == ActionKind::follow || action.kind == ActionKind::rejoin;
+    const bool has_value = action.kind == ActionKind::set_sync_names || (!action.value.empty() && !is_internal);
     return fill(pattern_of(actions, action.kind), action.node, has_value ? Facts{{"value", action.value}} : Facts{});
 }
 

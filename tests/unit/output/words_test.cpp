@@ -66,8 +66,9 @@ TEST(Words, EveryAlertHasASentenceOfItsOwn) {
 TEST(Words, EveryActionHasASentenceOfItsOwn) {
     std::set<std::string> seen;
     for (const auto& [kind, spelling] : enum_names<ActionKind>) {
-        const bool is_a_number = kind == ActionKind::switchover;  // the request's, for machines
-        const auto value = is_a_number ? Facts{} : Facts{{"value", "<value>"}};
+        const bool is_internal =
+            kind == ActionKind::switchover || kind == ActionKind::follow || kind == ActionKind::rejoin;
+        const auto value = is_internal ? Facts{} : Facts{{"value", "<value>"}};
         check(words(Action{kind, {}, ""}), words(Action{kind, name("p2"), "<value>"}), value, seen);
     }
     EXPECT_EQ(seen.size(), enum_names<ActionKind>.size());
