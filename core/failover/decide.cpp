@@ -1,5 +1,6 @@
 #include "failover/decide.hpp"
 
+#include "failover/conflict.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
@@ -36,7 +37,7 @@ bool answers_switchover(DecisionContext& context) {
     if (serving.size() != 1 || !asked || !stands(*asked, view)) return false;
     if (asked->from != local.node || asked->timeline != local.timeline) return false;
     if (const auto& tried = state.tried; tried && tried->id == asked->id) {
-        const std::string why = tried->why.empty() ? "it was begun, and cut short" : tried->why;
+        const std::string why = tried->why.empty() ? "it was interrupted" : tried->why;
         context.say(Rule::switchover_failed, asked->to, {{"message", why}});
         context.act(ActionKind::decline_switchover, asked->to, why);
         return true;
@@ -97,28 +98,8 @@ void keep_sync_names(DecisionContext& context) {
     if (names.change_to) context.act(ActionKind::set_sync_names, context.local.node, *names.change_to);
 }
 
-// Whether the local primary must give way to another one.
-bool loses_conflict(DecisionContext& context) {
-    const auto& [view, state, policy, local, serving, decision] = context;
-    if (serving.size() < 2) return false;
-    if (policy.keep == ConflictKeep::manual) return context.say(Rule::conflict_manual), false;
-    // A primary that somebody promoted by hand beside it has no lease, and is stopped by its own agent.
-    const auto stays = context.under_lease() && has_lease(context) ? local.node : keeper(serving, policy);
-    if (!stays) return context.say(Rule::conflict_undecided, {}, {{"keep", std::string(name_of(policy.keep))}}), false;
-    if (*stays == local.node) return context.say(Rule::conflict_keeps, local.node), false;
-    // Sizes are measured at different moments: with two that are nearly equal each may take itself for the loser. They
-    // give way one after the other, and the second one then sees that there is no conflict any more.
-    const auto in_turn = place_of(local.node, policy) * (2 * policy.scan_period + policy.probe_timeout);
-    const auto until = state.conflict_since.value_or(view.at) + policy.conflict_after + in_turn;
-    if (view.at < until) return context.wait(Rule::conflict_wait, until, {{"keeps", stays->str()}}), false;
-    context.say(Rule::conflict_loses, local.node, {{"keeps", stays->str()}});
-    if (!policy.managed) return context.say(Rule::not_managed, local.node), false;
-    context.act(ActionKind::rejoin, stays);
-    return true;
-}
-
 void decide_primary(DecisionContext& context) {
-    if (loses_conflict(context)) return;
+    if (resolve_conflict(context) == ConflictOutcome::step_down) return;
     if (context.serving.size() == 1) context.say(Rule::primary_healthy, context.local.node);
     if (gives_way_as_sick(context)) return;
     provide_mark(context);
@@ -138,10 +119,12 @@ void decide_paused(DecisionContext& context, Reason pause) {
     if (is_copy(context)) return;
     if (context.local.reach != Reach::accepting) return keep_what_is_held(context);
     if (other_system(context.local, cluster_system(context.view, context.state.system_identifier))) return;
-    if (context.local.role == Role::standby)
+    if (context.local.role == Role::standby) {
         keep_standby_ready(context);
-    else if (!answers_switchover(context))
+    } else if (!answers_switchover(context)) {
         keep_sync_names(context);
+        keep_standby_slots(context);
+    }
 }
 
 }  // namespace

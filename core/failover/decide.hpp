@@ -13,6 +13,9 @@ inline constexpr std::string_view wal_is_missing = "wal_missing";
 // The value of a rejoin that a person asked for: all data is copied anew.
 inline constexpr std::string_view asked_anew = "asked";
 
+// The value of a rejoin that discards what the node wrote as a second primary.
+inline constexpr std::string_view lost_conflict = "conflict";
+
 // The value of a follow() where both standbys have WAL of the same promotion, and the other one has no less.
 inline constexpr std::string_view has_no_less = "has_no_less";
 

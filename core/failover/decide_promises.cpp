@@ -2,6 +2,7 @@
 // "Failover by promises").
 #include <algorithm>
 
+#include "failover/conflict.hpp"
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
@@ -218,6 +219,8 @@ void say_word(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     auto& word = context.decision.says;
     word.sick = sickness(view, state);
+    word.unelected = is_unelected(view, state, serving);
+    word.promoting = !context.under_lease() && state.operation == name_of(ActionKind::promote);
     const auto can = can_promise(view, policy);
     word.can_promise = can.value_or(state.by_promises);
     word.unsure = !can && !word.can_promise;

@@ -106,12 +106,14 @@ void leave_history(DecisionContext& context, const Observation& primary) {
     context.say(Rule::diverged, local.node, std::move(facts));
     // A primary on an older timeline is no reason to throw this WAL away, unless nobody was ever told that it is kept:
     // that is for a person.
-    const bool newer = local.timeline > primary.timeline;
+    // A timeline that the node began by itself is discarded too: it would win the next election.
+    const bool promoted_itself = state.promoted_itself && state.promoted_itself == local.timeline;
+    const bool newer = local.timeline > primary.timeline && !promoted_itself;
     if (!policy.managed || (newer && !was_elected_with_all_commits(context, primary))) return;
     if (!leads_by_lease(context, primary))
         context.say(Rule::primary_without_lease, primary.node);
     else if (can_spare_vote(context))
-        return context.act(ActionKind::rejoin, primary.node);
+        return context.act(ActionKind::rejoin, primary.node, std::string(promoted_itself ? lost_conflict : ""));
     // Where it points there may be another history of our timeline by now, which nothing would keep out.
     if (local.upstream) context.act(ActionKind::detach, local.node);
 }
@@ -211,6 +213,8 @@ bool sees_other_standbys(const DecisionContext& context) {
 // A lock is no vote before it is ripe. That takes longer than failover_after, so that the best standby begins at once.
 void take_free_locks(DecisionContext& context, BootTime lost_at) {
     const auto& [view, state, policy, local, serving, decision] = context;
+    // Also for locks that it holds already: a term promised now would fence a primary that only restarts.
+    context.decision.wish.quietly = context.decision.wish.kind == LeaseWishKind::seek;
     if (!context.under_lease() || policy.mode == FailoverMode::manual || state.memory_lost) return;
     if (view.lease && view.lease->slept) return;
     // What others may still hear of the primary is no matter here: as long as it lives, its locks are not free.

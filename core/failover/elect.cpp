@@ -96,6 +96,20 @@ bool holds_back(const Observation& node, const View& view, const State& state, c
            view.at < lost_at + policy.primary_start_timeout;
 }
 
+// Without a lease only the election keeps two standbys from being promoted. The winner may restart its server to raise
+// its settings: it is unreachable then, and may show a lower position afterwards.
+bool is_awaited_candidate(const Observation& node, const View& view, const State& state, const Policy& policy) {
+    if (policy.quorum != Quorum::any || node.node == view.local || !state.no_primary_since) return false;
+    if (view.at >= *state.no_primary_since + policy.failover_after + policy.primary_start_timeout) return false;
+    const auto status = word_of(node.node, view, policy);
+    if (!status) return false;
+
+    // Its server may stop before its agent's status is read here.
+    const bool is_down = node.reach == Reach::refused || node.reach == Reach::rejecting;
+    const bool restarts = is_down && node.node != state.last_primary && node.last_contact >= state.no_primary_since;
+    return status->promoting || restarts;
+}
+
 // A refusal may be disproved by a start, an answer by what was received since it was given.
 bool is_stale(const Observation& node, const View& view, const State& state, const Policy& policy) {
     // Each look at a lost host takes long. Where nodes promise, nothing depends on what it would say.
@@ -209,7 +223,8 @@ Election judge(const View& view, const State& state, const Policy& policy) {
     const bool gone = (asked != nullptr && handed_over(view, *asked)) || was_given_lease(view, policy);
     // What is gone for its target is not for those who see that one being promoted.
     if (auto alive = sign_of_life(view, state, policy);
-        alive && (!gone || alive->reason.rule == Rule::promotion_under_way)) {
+        alive &&
+        (!gone || alive->reason.rule == Rule::promotion_under_way || alive->reason.rule == Rule::candidate_awaited)) {
         election.primary = std::move(alive->primary);
         election.reasons = {std::move(alive->reason)};
         return election;
@@ -279,6 +294,10 @@ std::optional<SignOfLife> sign_of_life(const View& view, const State& state, con
             return SignOfLife{node.node, {Rule::promotion_under_way, node.node, {}}, std::nullopt};
     for (const auto& node : view.nodes)
         if (auto life = rejects(node, view, state, policy)) return life;
+    for (const auto& node : view.nodes)
+        if (is_awaited_candidate(node, view, state, policy))
+            return SignOfLife{std::nullopt, {Rule::candidate_awaited, node.node, {}}, std::nullopt};
+    if (state.locked_out) return SignOfLife{std::nullopt, {Rule::locked_out, view.local, {}}, std::nullopt};
     if (state.by_promises) return std::nullopt;  // who hears the primary promises nothing
     for (const auto& node : view.nodes)
         if (auto life = hears(node, view, policy)) return life;

@@ -205,7 +205,8 @@ void Failover::say(const Word& word, BootTime now, Output& out) {
     if (word == said_) return;
     const auto before = std::exchange(said_, word);
     remark_ = remark_of(policy_, word);
-    if (word.misses != before.misses || word.promise != before.promise) look(now, out);
+    if (word.misses != before.misses || word.promoting != before.promoting || word.promise != before.promise)
+        look(now, out);
 }
 
 // What an action will make of the WAL is on disk before it begins: else the next agent would take it for that of an
@@ -293,7 +294,7 @@ void Failover::end(const Action& action, const std::optional<Error>& error, Boot
     }
     const bool starts = action.kind == ActionKind::start || action.kind == ActionKind::start_as_standby;
     if (!error && starts && state_.starts_in_vain++ > 0) {
-        hold_back(name, "the server ended again before it let anybody in", now);
+        hold_back(name, "the server exited again before it accepted connections", now);
     } else if (!error) {
         settled(action.kind);
         // Whether it helped is seen after follow_check_after.

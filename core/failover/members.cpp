@@ -27,7 +27,7 @@ std::string works_by_another(const NodeName& node, const View& view, const Polic
     // Its list was written by a primary that was lost before anybody else had it; the next one that is written is
     // newer.
     if (policy.members == Edition{} && members_in(*rules) != Edition{}) return {};
-    return "the agent of " + node.str() + " works by another list";
+    return "the agent of " + node.str() + " uses another membership version";
 }
 
 // Of the one primary; 0: there is no lease.
@@ -86,21 +86,20 @@ std::string against_writing(const View& view, const Policy& policy) {
         return voter->vote && voter->vote->holder == primary && !voter->vote->ripens;
     };
     if (policy.quorum == Quorum::majority && std::ranges::count_if(view.voters(), backs) < majority_of(policy.voters()))
-        return "the lease of " + primary.str() + " is not in force";
+        return "the lease of " + primary.str() + " is not valid yet";
     // The first list is made of the files, which nobody has compared yet.
     return policy.members == Edition{} ? agent_behind(view, policy) : works_by_another(primary, view, policy);
 }
 
 std::string against_change(const View& view, const Policy& policy) {
     if (auto why = against_writing(view, policy); !why.empty()) return why;
-    if (must_be_written(view, policy)) return "the primary has not written the present list";
+    if (must_be_written(view, policy)) return "the primary has not stored the current membership";
     // Then also each majority of the list before has one of them, and whoever comes back with that list meets it.
     const auto know = std::ranges::count_if(view.nodes, [&](const Observation& node) {
         return node.reach == Reach::accepting && node.members == policy.members;
     });
     if (know < majority_of(policy.voters()))
-        return fmt::format("{} nodes are known to have the present list, and {} must be", know,
-                           majority_of(policy.voters()));
+        return fmt::format("{} nodes have the current membership, {} are required", know, majority_of(policy.voters()));
     return agent_behind(view, policy);
 }
 

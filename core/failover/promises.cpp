@@ -44,6 +44,7 @@ std::optional<bool> can_promise(const View& view, const Policy& policy) {
     if (policy.quorum != Quorum::majority || !counts_nodes(policy) || policy.nodes.size() < 2) return false;
     const auto* local = view.local_node();
     if (local == nullptr || local->reach != Reach::accepting) return std::nullopt;
+    if (local->hides_agent_status) return false;  // promises travel in it
     return local->server_version.value_or(first_with_reload) >= first_with_reload && !hides_upstream(*local);
 }
 

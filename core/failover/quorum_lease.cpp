@@ -334,7 +334,7 @@ void QuorumLease::answered(std::size_t voter, const VoterQuestion& ask, const Vo
     }
     // By a newer list the majority may be another one (PROTOCOL.md, "Members").
     if (answer.held && answer.members > policy_.members) {
-        broken(voter, "it knows a newer list of members", now);
+        broken(voter, "it has a newer membership version", now);
         const bool leads = has_majority(now);
         if (!leads) lock.due.reset();  // the session ends, and the lock is free for others
         return;

@@ -1,5 +1,6 @@
 #include "failover/update_state.hpp"
 
+#include "failover/conflict.hpp"
 #include "failover/promises.hpp"
 #include "failover/sickness.hpp"
 #include "failover/sync_names.hpp"
@@ -123,11 +124,26 @@ void look_at_local(State& state, const View& view, const Policy& policy,
           accepts_as(Role::standby, *local) && serving.size() == 1 && !follows(*serving.front()), view.at);
 }
 
+// A removed node that cannot log in never learns the new membership. With a lease it gets no votes; without one,
+// nothing else would keep it from taking over when its former primary stops.
+void track_lockout(State& state, const View& view, const Policy& policy) {
+    constexpr std::string_view invalid_authorization = "28000";
+    const auto is_admitted = [&](const Observation& node) {
+        if (node.node != view.local) return node.reach == Reach::accepting;
+        return node.role == Role::primary || (node.wal_receiver && node.wal_receiver->status == "streaming");
+    };
+    if (policy.quorum != Quorum::any || policy.members == Edition{} || std::ranges::any_of(view.nodes, is_admitted))
+        state.locked_out = false;
+    else if (std::ranges::count(view.nodes, invalid_authorization, &Observation::sqlstate) > 0)
+        state.locked_out = true;
+}
+
 }  // namespace
 
 State update_state(const State& before, const View& view, const Policy& policy) {
     State state = before;
     const auto serving = leading(view, before, policy);
+    track_self_promotion(state, view, policy, serving);
     if (serving.size() != 1 || serving.front()->node != state.last_primary) state.backed_since.clear();
     if (serving.size() == 1) learn_from_primary(state, *serving.front(), view.at);
     if (const auto* local = view.local_node(); local != nullptr && serving.size() == 1)
@@ -148,6 +164,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     };
     since(state.agentless_since, view.voters(), has_no_agent, view.at);
 
+    track_lockout(state, view, policy);
     state.pause = pause_of(view, state.pause);
     since(state.no_primary_since, serving.empty(), view.at);
     since(state.conflict_since, serving.size() > 1, view.at);
@@ -168,6 +185,7 @@ State durable_part(const State& state) {
     kept.pause = state.pause;
     kept.tried = state.tried;
     kept.gave_way = state.gave_way;
+    kept.locked_out = state.locked_out;
     kept.by_promises = state.by_promises;
     kept.promise = state.promise;
     kept.asked = state.asked;

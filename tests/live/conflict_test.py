@@ -17,7 +17,7 @@ class Conflict(Scenario):
         old = self.cluster.settle()
         bystander, upstart = self.others(old)
         timeline = old.timeline()
-        self.cluster.as_owner("pg_ctl", "promote", "-w", "-D", upstart.data)
+        self.cluster.pgcm(upstart, "promote", "--yes", "--force").expect(0)
         self.assertEqual(old.role(), "primary")
         old.sql("CREATE TABLE lost_with_the_loser (a int)")
         self.assertIs(self.cluster.healthy(), upstart)
@@ -60,7 +60,7 @@ class Conflict(Scenario):
         timeline = old.timeline()
         other, new = self.others(old)
         self.cluster.end_agents()
-        self.cluster.as_owner("pg_ctl", "promote", "-w", "-D", new.data)
+        self.cluster.pgcm(new, "promote", "--yes", "--force").expect(0)
         for step in ("CREATE TABLE lost_with_the_loser (a int)", "SELECT pg_switch_wal()", "CHECKPOINT") * 2:
             old.sql(step.replace("CREATE TABLE", "CREATE TABLE IF NOT EXISTS"), 20)
         current = old.value("SELECT pg_walfile_name(pg_current_wal_lsn())")

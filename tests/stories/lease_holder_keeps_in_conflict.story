@@ -15,6 +15,7 @@ at 1s ask a: set_sync_names a '*'
     sync_changes    a  from '', to '*'
   keeps the lease above term 3
   fence in 7s
+  says unelected
   look again in 7s
 at 60s ask a: set_sync_names a '*'
     lease_held      a  votes 2, needed 2, left 10s
@@ -22,4 +23,5 @@ at 60s ask a: set_sync_names a '*'
     sync_changes    a  from '', to '*'
   keeps the lease above term 3
   fence in 7s
+  says unelected
   look again in 7s

@@ -12,3 +12,4 @@ at 9s ask a: nothing
 at 9s ask b: nothing
     paused         by alice, since 8s, why maintenance
     sync_right  b  names ''
+  says unelected

@@ -10,9 +10,12 @@ at 14s ask b
 at 12s ask a: nothing
     conflict_keeps  a
     sync_right      a  names ''
+  says unelected
 at 12s ask b: nothing
     conflict_wait     keeps a, left 1s
     sync_right     b  names ''
+  says unelected
   look again in 1s
 at 14s ask b: rejoin a
     conflict_loses  b  keeps a
+  says unelected

@@ -15,6 +15,7 @@ at 35s ask b
 at 1s ask b: set_sync_names b '*'
     conflict_keeps  b
     sync_changes    b  from '', to '*'
+  says unelected
 at 1s ask c: nothing
     many_primaries  count 2
 at 1s elect: nobody
@@ -30,9 +31,12 @@ at 1s alerts: many_primaries
 at 34999ms ask a: nothing
     conflict_wait     keeps b, left 1ms
     sync_right     a  names ''
+  says unelected
   look again in 1ms
 at 35s ask a: rejoin b
     conflict_loses  a  keeps b
+  says unelected
 at 35s ask b: set_sync_names b '*'
     conflict_keeps  b
     sync_changes    b  from '', to '*'
+  says unelected

@@ -7,3 +7,4 @@ at 10m ask a
 at 10m ask a: nothing
     conflict_manual
     sync_right       a  names ''
+  says unelected

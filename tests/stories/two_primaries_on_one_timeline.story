@@ -12,14 +12,18 @@ at 13s ask c
 at 12s ask b: nothing
     conflict_wait     keeps c, left 1s
     sync_right     b  names ''
+  says unelected
   look again in 1s
 at 12s ask c: nothing
     conflict_keeps  c
     sync_right      c  names ''
+  says unelected
 at 13s ask b: nothing
     conflict_keeps  b
     sync_right      b  names ''
+  says unelected
 at 13s ask c: nothing
     conflict_wait     keeps b, left 3s
     sync_right     c  names ''
+  says unelected
   look again in 3s

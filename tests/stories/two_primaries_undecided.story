@@ -8,6 +8,8 @@ at 60s ask b
 at 60s ask a: nothing
     conflict_undecided     keep timeline
     sync_right          a  names ''
+  says unelected
 at 60s ask b: nothing
     conflict_undecided     keep timeline
     sync_right          b  names ''
+  says unelected

@@ -86,6 +86,7 @@ const std::map<std::string, Plain, std::less<>>& plain_words() {
          }},
         {"uses_slot", [](Line& line) { line.node.truth.primary_slot_name = "pgcm_" + line.node.truth.node.str(); }},
         {"detached", [](Line& line) { line.node.follows.reset(); }},
+        {"untracked", [](Line& line) { line.node.truth.hides_agent_status = true; }},
         {"agentless", [](Line& line) { line.node.agentless = true; }},
         {"waiting", [](Line& line) { line.node.waiting = true; }},
         {"paused", [](Line& line) { line.node.truth.replay_paused = true; }},
@@ -247,6 +248,10 @@ const KeyedWords& server_words() {
              const auto parts = line.words.parts(value, ':');
              line.node.truth.rules[agent_session(line.words.name(parts.at(0)))] = "quorum voters=" + parts.at(1) + "/0";
          }},
+        {"hba",
+         [](Line& line, const std::string& value) {
+             line.node.truth.hba_rules = {{1, value, false}};
+         }},
         {"says", [](Line& line, const std::string& value) { line.node.says = value; }},
         // A new client.
         {"meets", [](Line& line, const std::string& value) { line.node.truth.sqlstate = value; }},
@@ -376,6 +381,8 @@ void configure(Policy& policy, const KeyValue& pair, const Words& words) {
         policy.quorum = named<Quorum>(words, value);
     else if (key == "on_crash")
         policy.on_crash = named<OnCrash>(words, value);
+    else if (key == "members")
+        policy.members = parse_edition(value).value();
     else if (key == "keep")
         policy.keep = named<ConflictKeep>(words, value);
     else if (key == "sync")
