@@ -7,6 +7,7 @@
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/readiness.hpp"
 #include "failover/rules.hpp"
 #include "failover/sync_names.hpp"
 
@@ -96,6 +97,7 @@ class Assessment {
         rules();
         host();
         sick();
+        for (auto& alert : assess_readiness(view_, policy_)) alerts_.push_back(std::move(alert));
         if (auto pause = paused(view_, {})) raise(AlertCode::paused, Severity::notice, {}, std::move(pause->facts));
         std::ranges::stable_sort(alerts_, [](const Alert& a, const Alert& b) { return a.severity > b.severity; });
         return std::move(alerts_);
@@ -369,6 +371,11 @@ bool is_left_behind(const Slot& slot, const Observation& node, const View& view,
 
 Alerts assess(const View& view, const Policy& policy, const Thresholds& thresholds) {
     return Assessment(view, policy, thresholds).run();
+}
+
+bool is_caused_by_reload(AlertCode code) {
+    return code == AlertCode::agent_missing || code == AlertCode::configuration_differs ||
+           code == AlertCode::primary_without_lease;
 }
 
 Verdict verdict(const View& view, const Alerts& alerts) {

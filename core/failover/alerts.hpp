@@ -27,6 +27,9 @@ bool is_left_behind(const Slot& slot, const Observation& node, const View& view,
 // Why the node or witness does not answer.
 Facts facts_of_silence(const Observation& voter);
 
+// Whether an agent that reloads its configuration or membership causes this alert for a moment.
+bool is_caused_by_reload(AlertCode code);
+
 // Many primaries, no primary, else degraded when a warning or worse stands.
 Verdict verdict(const View& view, const Alerts& alerts);
 

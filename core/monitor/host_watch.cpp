@@ -169,7 +169,7 @@ asio::awaitable<void> HostWatch::look_at_network() {
         cut_off_until_ = now + config_.policy.scan_period + config_.policy.probe_timeout;
     if (now >= *cut_off_until_) co_return cut_off_until_.reset();
     latest_.network = Network::down;
-    latest_.network_message = "it came back a moment ago, and the other nodes are looked at first";
+    latest_.network_message = "it came back a moment ago, and the other nodes are probed first";
 }
 
 asio::awaitable<void> HostWatch::look(bool at_directory) {

@@ -35,7 +35,7 @@ NodeProbe::NodeProbe(asio::any_io_executor executor, postgres::Resolver& resolve
                      milliseconds timeout)
     : clock_(clock),
       target_(std::move(target)),
-      status_sql_(target_.witness ? witness_sql(target_.lock) : status_sql(target_.lock)),
+      status_sql_(target_.witness ? witness_sql(target_.lock) : status_sql(target_.lock, target_.agent_expiry)),
       timeout_(timeout),
       session_(executor, resolver),
       replication_(executor, resolver),
@@ -67,7 +67,7 @@ Observation NodeProbe::without_answer(const NodeName& whose) const {
     seen.took = latest_.took;
     seen.reach = Reach::unresolved;
     seen.message =
-        fmt::format("its address {}:{} leads to the server of {}: mend its conninfo or what resolves that name",
+        fmt::format("its address {}:{} leads to the server of {}: correct its conninfo or the name resolution",
                     seen.host, seen.port, whose.str());
     return seen;
 }
@@ -113,7 +113,7 @@ asio::awaitable<postgres::Answer<void>> NodeProbe::ask_status(Observation& seen,
         if (!answer) co_return tl::unexpected(answer.error());
         answered_at = clock_.now();
         if (answer->empty() || answer->back().rows.size() != 1 || answer->back().rows[0].size() != 2)
-            co_return nonsense("the server's answer has another shape than what was asked for");
+            co_return nonsense("unexpected result of the status query");
         if (anew) {
             auto read = read_settings(answer->front().single().value_or(""));
             if (!read) co_return nonsense(read.error().what);
@@ -248,6 +248,7 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
     if (seen.reach == Reach::accepting && !target_.witness) {
         if (seen.role == Role::standby) co_await find_timeline(seen, give_up_at);
         if (seen.role == Role::primary) co_await find_history(seen, give_up_at);
+        co_await find_hba_rules(seen, give_up_at);
         if (with_inventory && session_.connected())
             co_await take_inventory(session_, clock_.now() + std::max(timeout_, inventory_patience));
         add_inventory(seen);

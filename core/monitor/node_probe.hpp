@@ -17,6 +17,7 @@ struct Target {
     std::optional<LeaseLock> lock;  // under quorum = "majority"
     std::string remark{};           // begins each statement, for those who look at pg_stat_activity
     bool local = false;             // the node of this host
+    milliseconds agent_expiry = shortest_agent_expiry;
 };
 
 // How closely a primary on another host is watched between the looks.
@@ -77,6 +78,7 @@ class NodeProbe {
     void add_inventory(Observation& seen) const;
     asio::awaitable<void> find_timeline(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> find_history(Observation& seen, BootTime give_up_at);
+    asio::awaitable<void> find_hba_rules(Observation& seen, BootTime give_up_at);
     // Its answer's second column, as IDENTIFY_SYSTEM and TIMELINE_HISTORY have it; may be empty.
     asio::awaitable<postgres::Answer<std::string>> replication_command(std::string command, BootTime give_up_at);
     asio::awaitable<void> listen();
@@ -120,6 +122,8 @@ class NodeProbe {
     // what need not be asked again
     std::optional<ServerSettings> settings_;
     BootTime settings_at_;
+    std::optional<BootTime> hba_read_for_;  // the value of settings_at_ then
+    std::optional<std::vector<HbaDigest>> hba_rules_;
     struct KnownTimeline {
         std::optional<Lsn> received, replayed;
         Timeline timeline;

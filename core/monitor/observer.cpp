@@ -8,6 +8,7 @@
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include "failover/alerts.hpp"
 #include "failover/rules.hpp"
 #include "server/data_directory/operation_log.hpp"
 
@@ -30,14 +31,21 @@ std::vector<Target> targets(const config::Config& config, const std::vector<Node
         for (const auto& node : config.nodes) lock->nodes.push_back(node.name);
     }
     const auto remark = as == Observer::As::agent ? failover::rules_of(config.policy) : std::string{};
+    const auto expiry = std::max(shortest_agent_expiry, 3 * (config.policy.scan_period + config.policy.probe_timeout));
     std::vector<Target> all;
     for (const auto& node : config.nodes)
         if (wanted(node.name))
             all.push_back({node.name, reach(config, node, as), false, node.votes ? lock : std::nullopt, remark,
-                           node.name == config.local});
+                           node.name == config.local, expiry});
     for (const auto& witness : config.witnesses)
         if (wanted(witness.name)) all.push_back({witness.name, config.reach(witness), true, lock});
     return all;
+}
+
+// An agent that reloads closes its sessions, and opens new ones a moment later.
+bool may_be_reloading(const View& view, const Policy& policy) {
+    const auto alerts = failover::assess(view, policy);
+    return std::ranges::any_of(alerts, failover::is_caused_by_reload, &Alert::code);
 }
 
 }  // namespace
@@ -153,6 +161,7 @@ Observer::Observer(asio::any_io_executor executor, const config::Config& config,
     : config_(config),
       clock_(clock),
       as_(as),
+      sees_all_(only.empty()),
       prober_(executor, resolver_, clock, targets(config, only, as), config.policy.probe_timeout) {}
 
 asio::awaitable<void> Observer::look(bool with_inventory) {
@@ -162,6 +171,14 @@ asio::awaitable<void> Observer::look(bool with_inventory) {
         co_await prober_.look_once(with_inventory);
         const auto nodes = prober_.nodes(config_.local);
         again = clock_.now() < until && std::any_of(nodes.begin(), nodes.end(), late);
+    }
+
+    asio::steady_timer pause(co_await asio::this_coro::executor);
+    for (int retries = 0; retries < 3 && clock_.now() < until; ++retries) {
+        if (!sees_all_ || !may_be_reloading(view(), config_.policy)) break;
+        pause.expires_after(100ms);
+        co_await pause.async_wait(asio::use_awaitable);
+        co_await prober_.look_once(false);
     }
 }
 

@@ -77,6 +77,7 @@ class Observer {
     const config::Config& config_;
     const Clock& clock_;
     const As as_;
+    const bool sees_all_;
     postgres::Resolver resolver_;
     Prober prober_;
 };

@@ -34,6 +34,9 @@ constexpr std::string_view node_settings = R"(,
     'max_prepared_transactions', current_setting('max_prepared_transactions')::int,
     'max_locks_per_transaction', current_setting('max_locks_per_transaction')::int) AS replay_settings,
   pg_has_role('pg_read_all_stats', 'USAGE') AS reads_stats,
+  has_function_privilege('pg_hba_file_rules()', 'EXECUTE') AS reads_hba,
+  NOT current_setting('track_activities')::bool
+    OR (SELECT setting::int FROM pg_settings WHERE name = 'track_activity_query_size') < 512 AS hides_agent_status,
   current_setting('max_connections')::int8 - current_setting('superuser_reserved_connections')::int8
     - coalesce(current_setting('reserved_connections', true)::int8, 0) AS connections)";
 
@@ -50,8 +53,8 @@ constexpr std::string_view of_holders = R"(,
 
 constexpr std::string_view server_figures = R"(,
       max(wait_event) FILTER (WHERE backend_type = 'startup') AS startup_waits,
-      (extract(epoch FROM clock_timestamp() - min(state_change) FILTER (WHERE wait_event = 'SyncRep')) * 1000)::int8
-        AS commit_wait_ms,
+      (extract(epoch FROM clock_timestamp() - min(coalesce(state_change, backend_start))
+        FILTER (WHERE wait_event = 'SyncRep')) * 1000)::int8 AS commit_wait_ms,
       count(*) FILTER (WHERE backend_type = 'client backend') AS clients)";
 constexpr std::string_view walsenders = R"((SELECT array_agg(pid) AS pids,
       json_agg(json_build_array(pid, state, sync_state, sent_lsn, flush_lsn, replay_lsn)) AS replicas
@@ -72,6 +75,8 @@ constexpr std::string_view status_columns = R"(
   (SELECT json_agg(json_build_array(slot_name, (to_jsonb(s) ->> 'synced')::bool,
       NOT s.temporary AND to_jsonb(s) ->> 'invalidation_reason' IS NULL)) FROM pg_get_replication_slots() s
     WHERE slot_type = 'logical' AND (to_jsonb(s) ->> 'failover')::bool) AS failover_slots,
+  (SELECT json_agg(slot_name) FROM pg_get_replication_slots()
+    WHERE pg_is_in_recovery() AND slot_type = 'physical' AND NOT active) AS idle_slots,
   CASE WHEN NOT pg_is_in_recovery() THEN pg_walfile_name(pg_current_wal_lsn()) END AS wal_file,
   CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() END AS written,
   (SELECT setconfig FROM pg_db_role_setting WHERE setdatabase = 0 AND setrole = quote_ident(current_user)::regrole)
@@ -237,9 +242,12 @@ std::string settings_sql(bool witness) {
                        witness ? "" : node_settings);
 }
 
-std::string status_sql(const std::optional<LeaseLock>& lock) {
-    return statement(status_columns, server_figures, walsenders,
-                     "starts_with(application_name, 'pgcm-') OR pid = ANY (w.pids)", lock);
+std::string status_sql(const std::optional<LeaseLock>& lock, milliseconds agent_expiry) {
+    const auto wanted = fmt::format(
+        R"(pid = ANY (w.pids) OR starts_with(application_name, 'pgcm-')
+    AND (starts_with(application_name, 'pgcm-agent/') AND state_change < now() - interval '{} ms') IS NOT TRUE)",
+        agent_expiry.count());
+    return statement(status_columns, server_figures, walsenders, wanted, lock);
 }
 
 std::string witness_sql(const std::optional<LeaseLock>& lock) {
@@ -281,6 +289,8 @@ Result<ServerSettings> read_settings(std::string_view text) try {
     }
     settings.connections = get<std::int64_t>(row, "connections");
     settings.reads_stats = get<bool>(row, "reads_stats").value_or(false);
+    settings.reads_hba = get<bool>(row, "reads_hba").value_or(false);
+    seen.hides_agent_status = get<bool>(row, "hides_agent_status").value_or(false);
     seen.read_only = get<bool>(row, "read_only");
     seen.synchronous_standby_names = get<std::string>(row, "synchronous_standby_names");
     seen.primary_slot_name = get<std::string>(row, "primary_slot_name");
@@ -296,7 +306,7 @@ Result<ServerSettings> read_settings(std::string_view text) try {
         seen.missing.push_back({"primary_conninfo", "pg_monitor"});
     return settings;
 } catch (const std::exception& error) {
-    return fail(std::string("the server's answer about its settings makes no sense: ") + error.what());
+    return fail(std::string("could not parse the server's settings: ") + error.what());
 }
 
 Result<void> read_status(std::string_view text, const ServerSettings& settings, WallTime wall, Observation& node,
@@ -323,6 +333,8 @@ Result<void> read_status(std::string_view text, const ServerSettings& settings, 
     for (const auto& slot : rows(row, "failover_slots"))
         node.failover_slots.push_back(
             {slot.at(0).get<std::string>(), cell<bool>(slot, 1).value_or(false), cell<bool>(slot, 2).value_or(false)});
+    node.idle_slots = get<std::vector<std::string>>(row, "idle_slots").value_or(std::vector<std::string>{});
+    node.hides_agent_status = settings.seen.hides_agent_status;
     node.replay_settings = settings.seen.replay_settings;
     // What a new client would be told; our own role may have connections in reserve.
     const auto clients = get<std::int64_t>(row, "clients");
@@ -335,7 +347,7 @@ Result<void> read_status(std::string_view text, const ServerSettings& settings, 
     if (node.role == Role::standby) read_startup(get<std::string>(row, "startup_waits").value_or(""), node);
     return {};
 } catch (const std::exception& error) {
-    return fail(std::string("the server's answer to the vitals query makes no sense: ") + error.what());
+    return fail(std::string("could not parse the result of the status query: ") + error.what());
 }
 
 Result<void> read_witness(std::string_view text, const ServerSettings& settings, WallTime wall, Observation& witness,
@@ -343,7 +355,7 @@ Result<void> read_witness(std::string_view text, const ServerSettings& settings,
     read_common(json::parse(text), settings, wall, witness, lock);
     return {};
 } catch (const std::exception& error) {
-    return fail(std::string("the witness's answer makes no sense: ") + error.what());
+    return fail(std::string("could not parse the status of the witness: ") + error.what());
 }
 
 Result<Inventory> read_inventory(std::string_view text, BootTime now) try {
@@ -361,7 +373,7 @@ Result<Inventory> read_inventory(std::string_view text, BootTime now) try {
     }
     return inventory;
 } catch (const std::exception& error) {
-    return fail(std::string("the server's answer to the inventory query makes no sense: ") + error.what());
+    return fail(std::string("could not parse the result of the inventory query: ") + error.what());
 }
 
 bool shows_news(const Observation& before, const Observation& after) {

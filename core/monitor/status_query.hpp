@@ -21,6 +21,7 @@ struct ServerSettings {
     std::string role, database;               // oids of ours, as numbers
     std::optional<std::int64_t> connections;  // for ordinary roles
     bool reads_stats = false;
+    bool reads_hba = false;
     Observation seen;  // the fields that are settings, and what is `missing` of them
 };
 // One statement, one row, one JSON object. Reads only; needs no grant, but says which ones would show more.
@@ -28,9 +29,13 @@ std::string settings_sql(bool witness);
 // Error: the answer is not what the statement should give.
 Result<ServerSettings> read_settings(std::string_view json);
 
+// A server keeps the sessions of a host that lost power until TCP gives up. An agent whose session has been silent for
+// this long, or for three probes if that is longer, counts as absent.
+inline constexpr milliseconds shortest_agent_expiry = 10s;
+
 // All else that every turn needs: a single statement whose row has ServerSettings::loaded and a JSON object. With a
 // lock, also the vote. Works on 12 to 18 and on hot standbys.
-std::string status_sql(const std::optional<LeaseLock>& lock = {});
+std::string status_sql(const std::optional<LeaseLock>& lock = {}, milliseconds agent_expiry = shortest_agent_expiry);
 // Whether a replication session can be asked so: with several statements, and comments (FACTS.md 10).
 bool replication_takes_status(int server_version);
 // Of a witness only that it lives, and its vote: it holds nothing of the cluster.

@@ -1,0 +1,17 @@
+# All servers run and stream, but the next failover would not work.
+cluster sync=off
+  a primary 0/5000 hba=app says='alert=wal_unarchived alert=wal_diverged alert=disk_full'
+  b standby 0/5000 follows a hba=other says='alert=binary_replaced alert=state_unwritable alert=guard_missing'
+  c standby 0/5000 follows a agentless untracked
+at 1s alerts
+----
+at 1s alerts: degraded
+    warning  disk_full            a
+    warning  wal_unarchived       a
+    warning  wal_diverged         a
+    warning  state_unwritable     b
+    warning  guard_missing        b
+    warning  binary_replaced      b
+    warning  agent_status_hidden  c
+    warning  agent_missing        c
+    warning  hba_differs          b  line 1, only_on a

@@ -1,0 +1,85 @@
+#include "failover/readiness.hpp"
+
+#include "failover/alerts.hpp"
+#include "failover/promises.hpp"
+#include "small_cluster.hpp"
+
+namespace pgcm::failover {
+namespace {
+
+struct Readiness : testing::Test, SmallCluster {
+    std::string alerts() const {
+        std::string text;
+        for (const auto& alert : assess_readiness(view, policy))
+            text += std::string(name_of(alert.code)) + " " + alert.node->str() + ";";
+        return text;
+    }
+};
+
+TEST_F(Readiness, MissingAgent) {
+    EXPECT_EQ(alerts(), "");
+    c().sessions->clear();
+    EXPECT_EQ(alerts(), "agent_missing c;");
+    EXPECT_EQ(std::ranges::count(assess(view, policy), AlertCode::agent_missing, &Alert::code), 1);
+    stop(c());
+    EXPECT_EQ(alerts(), "");
+}
+
+TEST_F(Readiness, NoAgentAtAll) {
+    for (auto& node : view.nodes) node.sessions->clear();
+    EXPECT_EQ(alerts(), "");
+    policy.quorum = Quorum::majority;
+    EXPECT_EQ(alerts(), "agent_missing a;agent_missing b;agent_missing c;");
+    policy.quorum = Quorum::any;
+    policy.members = Edition{1, 1};
+    EXPECT_EQ(alerts(), "agent_missing a;agent_missing b;agent_missing c;");
+}
+
+TEST_F(Readiness, HiddenStatusEndsPromises) {
+    policy.quorum = Quorum::majority;
+    policy.sync_mode = SyncMode::quorum;
+    policy.sync_strict = true;
+    EXPECT_EQ(can_promise(view, policy), true);
+    b().hides_agent_status = true;
+    EXPECT_EQ(can_promise(view, policy), false);
+    EXPECT_EQ(alerts(), "agent_status_hidden b;");
+}
+
+TEST_F(Readiness, HostAlertsReachOtherHosts) {
+    Alerts own;
+    for (const auto code : {AlertCode::disk_full, AlertCode::wal_diverged, AlertCode::hook_failed}) {
+        own.push_back({code, Severity::warning, {}, {}});
+        EXPECT_EQ(is_host_alert(code), code != AlertCode::hook_failed);
+    }
+    const auto message = with_host_alerts("rules", own);
+    EXPECT_EQ(message, "rules | alert=disk_full alert=wal_diverged");
+    EXPECT_EQ(read_word(word_in(message), {}), Word{});
+    a().rules = {{agent_session(b().node), message}, {agent_session(c().node), message}};
+    EXPECT_EQ(alerts(), "wal_diverged b;disk_full c;wal_diverged c;");
+}
+
+TEST_F(Readiness, OnlyRulesThatLockClientsOutMustBeEqual) {
+    b().hba_rules = {{3, "app", false}, {4, "reports", false}};
+    EXPECT_EQ(alerts(), "");
+    a().hba_rules = {{1, "no reports", true}, {2, "app", false}};
+    EXPECT_EQ(alerts(), "");
+    b().hba_rules->push_back({5, "no app", true});
+    c().hba_rules.emplace();
+    ASSERT_EQ(alerts(), "hba_differs b;hba_differs c;");
+    EXPECT_EQ(assess_readiness(view, policy).back().facts, (Facts{{"line", 2}, {"only_on", "a"}}));
+    policy.nodes[2].nofailover = true;
+    EXPECT_EQ(alerts(), "hba_differs b;");
+    view.nodes.pop_back();
+    policy.nodes[2].nofailover = false;
+    EXPECT_EQ(alerts(), "hba_differs b;");
+}
+
+TEST_F(Readiness, AlertsOfAReload) {
+    std::string names;
+    for (const auto& [code, name] : enum_names<AlertCode>)
+        if (is_caused_by_reload(code)) names += std::string(name) + " ";
+    EXPECT_EQ(names, "primary_without_lease configuration_differs agent_missing ");
+}
+
+}  // namespace
+}  // namespace pgcm::failover
