@@ -7,6 +7,7 @@
 #include "failover/alerts.hpp"
 #include "failover/decide.hpp"
 #include "failover/members.hpp"
+#include "failover/readiness.hpp"
 #include "os/service_manager.hpp"
 #include "postgres/role_settings.hpp"
 
@@ -55,6 +56,7 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
         return failover::spares_vote(look(), failover_.state(), config_.policy);
     };
     if (options_.dry_run) return;
+    host_checks_.emplace(io, config_);
     hooks_ = std::make_unique<Hooks>(io.get_executor(), config_, around_.clock,
                                      [this](Level level, const std::string& text, const Facts& facts) {
                                          around_.log.say(level, "hook", text, facts);
@@ -109,7 +111,8 @@ failover::Output Agent::step(failover::Learned learned) {
         const auto limit = config_.policy.suspect_after;
         const bool closely = failover_.state().by_promises;
         observer_.prober().beat(closely ? std::optional(monitor::Heartbeat{limit / 5, limit}) : std::nullopt);
-        observer_.prober().say(failover_.remark());
+        host_checks_->refresh(began);
+        observer_.prober().say(failover::with_host_alerts(failover_.remark(), own_alerts()));
     }
     if (output.look_now) observer_.prober().kick();
     schedule(output.wake_at);
@@ -118,8 +121,7 @@ failover::Output Agent::step(failover::Learned learned) {
 }
 
 void Agent::publish(const failover::Turn& turn) {
-    TurnResult result{turn.view, failover::assess(turn.view, config_.policy), Verdict::no_primary, turn.decision};
-    add_own_alerts(result.alerts);
+    TurnResult result{turn.view, alerts_to_report(turn.view), Verdict::no_primary, turn.decision};
     result.verdict = failover::verdict(result.view, result.alerts);
     auto snapshot = seen(result, failover_.state(), config_.policy, around_.turns);
     snapshot.reads = !config_.local || config_.find(*config_.local)->reads;
@@ -193,7 +195,7 @@ void Agent::write_state(const State& state) {
         around_.disk.submit([directory = config_.state_dir, text = state_document(state, around_.boot), done] {
             done(store_state(directory, text));
         });
-    if (!submitted) done(fail("the state was not written: the disk does not answer"));
+    if (!submitted) done(fail("could not write the state file: the disk does not respond"));
 }
 
 // --- running
@@ -249,7 +251,7 @@ asio::awaitable<void> Agent::watch() {
             learn(failover::NodeSeen{changed});
         },
         [this](const std::string& bug) {
-            around_.log.say(Level::error, "bug", "a look at a node ended with an exception, and is begun anew: " + bug);
+            around_.log.say(Level::error, "bug", "restarting a probe that ended with an exception: " + bug);
         });
     if (action_executor_) asio::co_spawn(io_, keep_host_current(), rethrow);
     tell_ready();

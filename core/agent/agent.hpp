@@ -2,7 +2,9 @@
 // The loop of `pgcm watch` and `pgcm serve`: tells Failover what it sees, and carries out what comes of it.
 #include <random>
 
+#include "agent/alert_filter.hpp"
 #include "agent/hooks.hpp"
+#include "agent/host_checks.hpp"
 #include "agent/journal_writer.hpp"
 #include "agent/lease_executor.hpp"
 #include "agent/local_node.hpp"
@@ -76,7 +78,10 @@ class Agent {
     asio::awaitable<void> tell_dry_run(std::vector<Action> actions, View view);
     asio::awaitable<void> finish(View view);
     bool may_stop_when_idle() const;
-    void add_own_alerts(Alerts& alerts) const;
+    std::vector<std::string> expire_leftover_slots(const View& view);
+    asio::awaitable<void> drop_slots(std::vector<std::string> slots);
+    Alerts own_alerts() const;
+    Alerts alerts_to_report(const View& view);
     bool local_accepts() const;
 
     asio::io_context& io_;
@@ -99,12 +104,12 @@ class Agent {
     bool state_lost_ = false;                               // the last write of the state failed
     std::string told_;                                      // change_key() of the last turn that was told
     std::map<std::string, std::optional<Alert>> standing_;  // alerts, and reasons without one, of that turn
-    struct Lost {
-        NodeName primary;
-        std::optional<BootTime> last_contact;
-    };
-    std::optional<Lost> lost_;  // while there is no primary: the last one
-    ScanSchedule scans_{};      // of all that it does every scan_period
+    AlertFilter alert_filter_;
+    std::optional<HostChecks> host_checks_;  // empty where nothing is acted on
+    std::map<std::string, BootTime> slot_idle_since_;
+    std::optional<BootTime> committed_at_;  // when a primary was last seen able to commit
+    std::optional<NodeName> lost_primary_;  // until a primary can commit again
+    ScanSchedule scans_{};                  // of all that it does every scan_period
     asio::steady_timer tick_;
     asio::steady_timer again_;
     asio::steady_timer host_tick_;

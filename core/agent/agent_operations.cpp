@@ -29,6 +29,9 @@ void Agent::begin(const failover::Output& output) {
     } else if (options_.acts && unfinished_ && !at_work_ && output.turn && around_.clock.now() >= finish_from_ &&
                failover_.has_come_through(output.turn->view)) {
         begin_work(finish(output.turn->view));
+    } else if (options_.for_real() && !at_work_ && output.turn) {
+        auto slots = expire_leftover_slots(output.turn->view);
+        if (!slots.empty()) begin_work(drop_slots(std::move(slots)));
     }
 }
 
@@ -45,7 +48,7 @@ void Agent::begin_work(asio::awaitable<void> work, std::optional<Action> action)
         --working_;
         if (operation_lock_) operation_lock_->unlock();  // what was abandoned did not come so far
         if (bug && !stopping_ && !abandoned_) std::rethrow_exception(bug);
-        const Error interrupted{ErrorCode::interrupted, "a fence came first", {}};
+        const Error interrupted{ErrorCode::interrupted, "interrupted by a fence", {}};
         auto ended = std::exchange(ended_, std::nullopt);
         if (action && !ended) ended = failover::ActionEnded{*action, interrupted};
         // The next action may begin at once: only when this coroutine has left the cancellation signal.
@@ -149,7 +152,7 @@ asio::awaitable<void> Agent::perform(Action action, View view) {
     failover::ActionEnded ended{action, std::nullopt, false};
     // A command by hand works on this node: it goes first.
     if (operation_lock_ && !operation_lock_->try_lock("watch")) {
-        around_.log.say(Level::info, "operation", "another pgcm works on this node; waiting for it");
+        around_.log.say(Level::info, "operation", "waiting for another pgcm operation on this node");
         asio::steady_timer pause(io_, config_.policy.scan_period);
         co_await pause.async_wait(asio::use_awaitable);
         ended_ = std::move(ended);

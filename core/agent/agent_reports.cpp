@@ -2,6 +2,9 @@
 #include <utility>
 
 #include "agent/agent.hpp"
+#include "failover/alerts.hpp"
+#include "failover/readiness.hpp"
+#include "model/sync_set.hpp"
 #include "output/units.hpp"
 #include "output/words.hpp"
 
@@ -17,6 +20,16 @@ Facts keys(std::string name, std::string_view value, const std::optional<NodeNam
     Facts keys{{std::move(name), std::string(value)}};
     if (node) keys.push_back({"node", node->str()});
     return keys;
+}
+
+bool can_commit(const Observation& primary) {
+    const auto required = read_sync_names(primary.synchronous_standby_names.value_or(""));
+    if (!required || !primary.replicas) return true;
+    // The states are empty for a role without pg_monitor.
+    const auto confirms = [](const Replica& replica) {
+        return replica.state.value_or("streaming") == "streaming" && replica.sync_state != "async";
+    };
+    return std::ranges::count_if(*primary.replicas, confirms) >= required->count;
 }
 
 }  // namespace
@@ -71,33 +84,52 @@ void Agent::tell_changes(const TurnResult& result) {
     standing_ = std::move(standing);
 }
 
-// What a failover came to, in one line of the new primary's log.
+// What a failover came to, in one line of the new primary's log. The outage includes the time in which commits waited
+// for a synchronous standby, before and after the promotion.
 void Agent::tell_outage(const View& view) {
-    const auto& last = failover_.state().last_primary;
     const auto serving = primaries(view, cluster_system(view, failover_.state().system_identifier));
-    if (serving.empty() && !lost_ && last) {
-        const auto* node = view.find(*last);
-        lost_ = Lost{*last, node == nullptr ? std::nullopt : node->last_contact};
-    }
-    if (serving.empty()) return;
-    const auto lost = std::exchange(lost_, std::nullopt);
-    if (!lost || serving.size() != 1 || serving.front()->node != view.local) return;
-    const auto& now = serving.front()->node;
-    auto text = now.str() + (lost->primary == now ? " is primary again" : " took over from " + lost->primary.str());
-    Facts facts{{"from", lost->primary.str()}, {"to", now.str()}};
-    if (lost->last_contact) {
-        const auto outage = to_ms(view.at - *lost->last_contact);
-        text += "; nobody could write for at most " + output::duration(outage);
+    if (serving.empty() && !lost_primary_) lost_primary_ = failover_.state().last_primary;
+    if (serving.size() != 1 || !can_commit(*serving.front())) return;
+
+    const auto& primary = *serving.front();
+    const auto began = std::exchange(committed_at_, primary.asked_at - primary.commit_wait.value_or(0ms));
+    const auto lost = std::exchange(lost_primary_, std::nullopt);
+    if (!lost || primary.node != view.local) return;
+
+    auto text = primary.node.str() + (lost == primary.node ? " is primary again" : " took over from " + lost->str());
+    Facts facts{{"from", lost->str()}, {"to", primary.node.str()}};
+    if (began) {
+        const auto outage = to_ms(view.at - *began);
+        text +=
+            "; no commit was possible for about " + output::duration(outage) + ", plus the clients' time to reconnect";
         facts.push_back({"outage_ms", outage.count()});
     }
     around_.log.say(Level::info, "failover", text, facts);
 }
 
-void Agent::add_own_alerts(Alerts& alerts) const {
+Alerts Agent::alerts_to_report(const View& view) {
+    auto alerts = failover::assess(view, config_.policy);
+    // What this agent has published comes back in the view, later and without details.
+    if (options_.for_real())
+        std::erase_if(alerts, [&](const Alert& alert) {
+            const bool of_this_agent = failover::is_host_alert(alert.code) || alert.code == AlertCode::agent_missing;
+            return of_this_agent && alert.node == config_.local;
+        });
+    for (auto& alert : own_alerts()) alerts.push_back(std::move(alert));
+    if (!options_.once) return alert_filter_.apply(std::move(alerts), view);
+
+    // Under cron, the other agents are connected only for a moment too.
+    std::erase_if(alerts, [](const Alert& alert) { return alert.code == AlertCode::agent_missing; });
+    return alerts;
+}
+
+Alerts Agent::own_alerts() const {
+    Alerts alerts = host_checks_ ? host_checks_->alerts() : Alerts{};
     const auto add = [&](AlertCode code, Severity severity, Facts facts = {}) {
         alerts.push_back({code, severity, config_.local, std::move(facts)});
     };
-    if (state_lost_) add(AlertCode::state_unwritable, Severity::warning);
+    if (state_lost_ && std::ranges::count(alerts, AlertCode::state_unwritable, &Alert::code) == 0)
+        add(AlertCode::state_unwritable, Severity::warning);
     if (const auto disk = host_.disk() ? monitor::alert_of(*host_.disk(), config_.local) : std::nullopt)
         alerts.push_back(*disk);
     if (failover_.state().memory_lost) add(AlertCode::state_unreadable, Severity::warning);
@@ -111,6 +143,7 @@ void Agent::add_own_alerts(Alerts& alerts) const {
     for (const auto& [name, failure] : failover_.failures())
         add(AlertCode::operation_failed, Severity::warning,
             {{"operation", name}, {"attempts", failure.in_a_row}, {"message", failure.what}});
+    return alerts;
 }
 
 }  // namespace pgcm::agent

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <fstream>
+#include <boost/uuid/random_generator.hpp>
+#include <boost/uuid/uuid_io.hpp>
+#include <random>
 
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
@@ -160,7 +162,7 @@ class LocalExecutor final : public ActionExecutor {
         if (config_.policy.quorum != Quorum::any) return "";
         for (const auto& node : view.nodes) {
             const auto& asked = node.switchover;
-            const bool counts = asked && asked->to == *view.local && stands(*asked, view);
+            const bool counts = asked && asked->to == *view.local && asked->declined.empty();
             if (counts && failover::handed_over(view, *asked)) return handover_session(asked->id);
         }
         return "";
@@ -189,9 +191,12 @@ class LocalExecutor final : public ActionExecutor {
         if (for_want_of_wal) {
             const auto survey = co_await local_node_.data().survey();
             if (!survey) co_return fail(survey.error());
-            if (survey->restore_command)
-                co_return fail(ErrorCode::refused, to.str() + " lacks WAL that this standby needs",
-                               "restore_command may still bring it; pgcm demote --method basebackup clones at once");
+            // The archive may close the gap; follow() then recreates the slot.
+            if (survey->restore_command) {
+                server::FollowRequest again{to, reach(to), local_node_.own_slot(), local_node_.peer_slots(false),
+                                            false};
+                co_return told(co_await server::follow(site, std::move(again)));
+            }
         }
         const auto* local = view.find(site.node);
         const bool serves = local != nullptr && accepts_as(Role::primary, *local);
@@ -202,28 +207,28 @@ class LocalExecutor final : public ActionExecutor {
                                       local_node_.peer_slots(false),
                                       serves            ? "two primaries"
                                       : for_want_of_wal ? "the primary lacks WAL that this standby needs"
-                                                        : "a former primary, or a standby off the history",
+                                                        : "a former primary, or a standby with diverged WAL",
                                       local_node_.rebuild_lock(lease.spares_vote),
                                       copied_standby(view)};
         co_return told(co_await server::rejoin(site, std::move(request)));
     }
 
-    // Then nobody asks for it any more.
+    // The request is withdrawn after a failure too, or a copy that cannot succeed would be repeated for ever.
     asio::awaitable<Result<std::string>> rebuild(server::Site& site, NodeName to, const View& view) {
         server::RejoinRequest request{to,
                                       reach(to),
                                       local_node_.own_slot(),
                                       server::Method::clone,
                                       local_node_.peer_slots(false),
-                                      "a person asked for it",
+                                      "requested by the operator",
                                       local_node_.rebuild_lock(lease.spares_vote),
                                       copied_standby(view)};
         auto report = told(co_await server::rejoin(site, std::move(request)));
-        if (!report || dry_run_) co_return report;
+        if (dry_run_ || (!report && report.error().code == ErrorCode::interrupted)) co_return report;
         server::ServerConnection primary{co_await asio::this_coro::executor, resolver_, reach(to), to.str(),
                                          site.command_timeout};
         const auto kept = co_await server::keep_role_setting(primary, postgres::rebuild_setting, "");
-        if (!kept) co_return fail(kept.error());
+        if (report && !kept) co_return fail(kept.error());
         co_return report;
     }
 
@@ -306,10 +311,8 @@ class LocalExecutor final : public ActionExecutor {
 }  // namespace
 
 std::string promotion_id() {
-    std::ifstream file("/proc/sys/kernel/random/uuid");
-    std::string id;
-    std::getline(file, id);
-    return id;
+    std::random_device random;
+    return boost::uuids::to_string(boost::uuids::basic_random_generator<std::random_device>{random}());
 }
 
 asio::awaitable<Result<bool>> LocalNode::finish_swap() {

@@ -165,7 +165,7 @@ std::string voter_sql(const failover::VoterQuestion& ask, const VoterTerms& term
 }
 
 Result<failover::VoterAnswer> read_answer(const postgres::Table& table, const VoterTerms& terms) {
-    if (table.rows.size() != 1 || table.rows.front().size() < 7) return fail("the voter's answer makes no sense");
+    if (table.rows.size() != 1 || table.rows.front().size() < 7) return fail("could not parse the voter's response");
     const auto& row = table.rows.front();
     failover::VoterAnswer answer;
     answer.held = row[0] == "t";
@@ -265,7 +265,7 @@ asio::awaitable<Result<failover::VoterAnswer>> Voter::ask(failover::VoterQuestio
         if (tables.error().reach != Reach::stalled) session_.close();
         co_return fail(postgres::to_error(tables.error(), "no answer"));
     }
-    if (tables->empty() || tables->back().rows.empty()) co_return fail("the voter's answer makes no sense");
+    if (tables->empty() || tables->back().rows.empty()) co_return fail("could not parse the voter's response");
     watch_silence(tables->back());
     auto answer = read_answer(tables->back(), terms_);
     if (answer && answer->held) promised_ = answer->promised;

@@ -83,7 +83,7 @@ class History(Scenario):
                      rf'operation: promote {new.name} to primary; done: .* action="promote" step="done" took_ms=\d+$'):
             self.assertRegex(log, "(?m) " + line)
         self.assertRegex(log, rf'(?m) failover: {new.name} took over from {old.name}; '
-                              rf'nobody could write for at most \S+ m?s '
+                              rf'no commit was possible for about \S+ m?s, plus .* '
                               rf'from="{old.name}" to="{new.name}" outage_ms=\d+$')
         self.assertEqual([node.log().count(" failover: ") for node in self.cluster if node is not new], [0, 0])
 

@@ -1,0 +1,48 @@
+#include "agent/alert_filter.hpp"
+
+#include "failover/alerts.hpp"
+
+namespace pgcm::agent {
+
+void AlertFilter::track_planned_work(const View& view) {
+    if (!started_at_) started_at_ = view.at;
+    if (planned_ && view.at >= planned_->seen_at + grace_period) planned_.reset();
+
+    for (const auto& node : view.nodes) {
+        if (node.switchover && stands(*node.switchover, view)) planned_ = {node.switchover->from, true, view.at};
+        if (node.rebuild && node.role == Role::primary)
+            planned_ = {node.rebuild->node, node.rebuild->node == node.node, view.at};
+    }
+    // From here on, a missing primary is a new failure.
+    if (planned_ && primaries(view, cluster_system(view)).size() == 1) {
+        const auto* stopped = view.find(planned_->node);
+        if (stopped != nullptr && accepts_as(Role::standby, *stopped)) planned_->is_primary = false;
+    }
+}
+
+bool AlertFilter::is_expected(const Alert& alert, BootTime now) const {
+    switch (alert.code) {
+        case AlertCode::no_primary:
+        case AlertCode::lease_without_primary: return planned_ && planned_->is_primary;
+        case AlertCode::node_unreachable: return planned_ && alert.node == planned_->node;
+        case AlertCode::no_standby: return planned_.has_value();
+        case AlertCode::not_following:
+        case AlertCode::sync_degraded: return planned_ || now < *started_at_ + grace_period;
+        case AlertCode::hba_differs: return true;  // the nodes are changed one after the other
+        default: return failover::is_caused_by_reload(alert.code);
+    }
+}
+
+Alerts AlertFilter::apply(Alerts alerts, const View& view) {
+    track_planned_work(view);
+    const auto before = std::exchange(report_from_, {});
+    std::erase_if(alerts, [&](const Alert& alert) {
+        const std::pair key{alert.code, alert.node};
+        const auto if_new = view.at + (is_expected(alert, view.at) ? grace_period : 0ms);
+        report_from_[key] = before.contains(key) ? before.at(key) : if_new;
+        return view.at < report_from_[key];
+    });
+    return alerts;
+}
+
+}  // namespace pgcm::agent

@@ -1,0 +1,57 @@
+#include "agent/host_checks.hpp"
+
+#include <filesystem>
+#include <sstream>
+
+#include "os/files.hpp"
+#include "os/server_processes.hpp"
+
+namespace pgcm::agent {
+namespace {
+
+constexpr milliseconds host_check_period = 3s;
+
+// New backends of such a server load the libraries of another release, and may fail to.
+bool runs_deleted_binary(const std::string& data_dir) {
+    int postmaster = 0;
+    std::istringstream{read_file(data_dir + "/postmaster.pid").value_or("")} >> postmaster;
+    return program_of(postmaster).ends_with("/postgres (deleted)");
+}
+
+bool is_nearly_full(const std::string& directory) {
+    constexpr std::uintmax_t least_free = 64 << 10;
+    std::error_code error;
+    const auto space = std::filesystem::space(directory, error);
+    return !error && space.capacity > 0 && space.available < least_free;
+}
+
+Alerts check_host(const std::optional<NodeName>& node, const std::string& data_dir, const std::string& state_dir) {
+    Alerts alerts;
+    if (runs_deleted_binary(data_dir)) alerts.push_back({AlertCode::binary_replaced, Severity::warning, node, {}});
+    if (is_nearly_full(state_dir))
+        alerts.push_back({AlertCode::state_unwritable, Severity::warning, node, {{"message", state_dir + " is full"}}});
+
+    // Each line is "unarchived PATH" or "diverged PATH".
+    std::istringstream saved{read_file(state_dir + "/saved-wal").value_or("")};
+    for (std::string kind, path; saved >> kind >> std::ws && std::getline(saved, path);) {
+        const auto code = kind == "unarchived" ? AlertCode::wal_unarchived : AlertCode::wal_diverged;
+        if (exists(path).value_or(true)) alerts.push_back({code, Severity::warning, node, {{"path", path}}});
+    }
+    return alerts;
+}
+
+}  // namespace
+
+void HostChecks::refresh(BootTime now) {
+    if (running_ || now < due_) return;
+    due_ = now + host_check_period;
+    running_ = thread_.submit([this, node = config_.local, data_dir = config_.server.data_dir,
+                               state_dir = config_.state_dir, post = poster_.post()] {
+        post([this, alerts = check_host(node, data_dir, state_dir)] {
+            alerts_ = alerts;
+            running_ = false;
+        });
+    });
+}
+
+}  // namespace pgcm::agent

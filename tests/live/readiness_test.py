@@ -1,0 +1,106 @@
+#!/usr/bin/python3
+"""Healthy means that the next failover would work, and planned work raises no alarm."""
+import os
+import re
+import shutil
+import signal
+from pathlib import Path
+
+from joined_scenario import STRICT, JoinedScenario
+from processes import run
+from scenario import main
+from waiting import until
+
+
+class Readiness(JoinedScenario):
+    def reload(self, node):
+        loaded = node.log().count(" configuration: ")
+        node.agent.send_signal(signal.SIGHUP)
+        until("the agent reloads", lambda: node.log().count(" configuration: ") > loaded)
+
+    def test_1_join_reload_and_switchover_raise_no_alarm(self):
+        for node in self.cluster:
+            self.reload(node)
+            self.assertEqual(self.cluster.status()["verdict"], "healthy")
+        self.cluster.pgcm(self.primary, "switchover", "--yes").expect(0)
+        status = self.cluster.status()
+        self.assertEqual(status["verdict"], "healthy", status["alerts"])
+        self.setUp()
+        for node in self.cluster:
+            self.assertRegex(node.log(), r"(?m)^\S+ +info ")
+            self.assertEqual(re.findall(r"(?m)^\S+ +(?:warn|error).*", node.log()), [])
+            self.assertNotIn("degraded", [turn["status"]["verdict"] for turn in node.turns()])
+
+    def test_2_stopped_agents(self):
+        self.cluster.end_agents(*self.standbys)
+        self.wait_alert("agent_missing", *self.standbys)
+        until("the primary's agent logs it", lambda: re.search(r'warn.*code="agent_missing"', self.primary.log()))
+        self.cluster.start_agents(*self.standbys)
+
+    def test_3_rule_missing_in_pg_hba_conf(self):
+        def allow(node):
+            with open(node.data / "pg_hba.conf", "a") as file:
+                file.write("host shop app 127.9.9.0/24 scram-sha-256\n")
+            node.sql("SELECT pg_reload_conf()")
+
+        allow(self.primary)
+        alert = self.wait_alert("hba_differs", *self.standbys)[0]
+        lines = (self.primary.data / "pg_hba.conf").read_text().splitlines()
+        self.assertIn("shop app", lines[alert["facts"]["line"] - 1])
+        allow(self.standbys[0])
+        self.wait_alert("hba_differs", self.standbys[1])
+        allow(self.standbys[1])
+
+    def test_4_slots_left_on_a_standby(self):
+        standby = self.standbys[0]
+        for slot in (f"pgcm_{self.primary.name}", "pgcm_removed", "barman"):
+            standby.sql(f"SELECT pg_create_physical_replication_slot('{slot}', true)")
+        until("only the site's own slot is left",
+              lambda: standby.sql("SELECT slot_name FROM pg_replication_slots") == [("barman",)])
+        standby.sql("SELECT pg_drop_replication_slot('barman')")
+
+    def test_5_replaced_binary(self):
+        standby = self.standbys[0]
+        installed = Path(os.readlink(f"/proc/{standby.postmaster()}/exe"))
+        copy = shutil.copy(installed, self.cluster.base)
+        self.cluster.end_agents(standby)
+        for words in (["stop"], ["start", "-p", copy, "-l", standby.server_log]):
+            run(*standby.in_network(installed.with_name("pg_ctl"), "-D", standby.data, *words)).expect(0)
+        self.cluster.start_agents(standby)
+        self.cluster.healthy()
+        os.replace(shutil.copy(installed, copy + ".new"), copy)  # as dpkg does
+        self.wait_alert("binary_replaced", standby)
+        self.cluster.pgcm(self.primary, "restart", standby.name, "--yes").expect(0)
+
+    def test_6_host_with_half_open_sessions_is_replaced(self):
+        dead = self.standbys[-1]
+        dead.freeze_host()
+        self.cluster.pgcm(self.primary, "remove", dead.name, "--yes", seconds=120).expect(0)
+        self.cluster.forget(dead)
+        replacement = self.cluster.add_node()
+        self.cluster.join(replacement, self.cluster.init(self.primary)).expect(0)
+        self.cluster.start_agents(replacement)
+        self.cluster.lose_host(dead)
+        self.assertIs(self.cluster.healthy(), self.primary)
+
+    def test_7_strict_failover_without_track_activities(self):
+        self.cluster.configure(STRICT)
+        for node in self.cluster:
+            self.reload(node)
+        until("all agents use promises", lambda: self.primary.value(
+            "SELECT count(*) FROM pg_stat_activity WHERE usename = 'pgcm' AND query LIKE '%| promises%'") == 3)
+        # As in a cluster whose roles an older release created.
+        self.primary.sql("ALTER ROLE pgcm RESET track_activities; REVOKE SET ON PARAMETER track_activities FROM pgcm")
+        self.primary.sql("CREATE TABLE acknowledged ()")
+        for node in self.cluster:
+            until("the change is replayed", lambda: node.value("SELECT to_regclass('acknowledged')"))
+            node.sql("ALTER SYSTEM SET track_activities = off")
+            node.sql("SELECT pg_reload_conf()")
+            node.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name ~ '^pgcm-agent/'")
+        self.wait_alert("agent_status_hidden", *self.cluster)
+        self.cluster.lose_host(self.primary)
+        self.cluster.wait_primary(self.primary).sql("INSERT INTO acknowledged DEFAULT VALUES", 30)
+
+
+if __name__ == "__main__":
+    main()
