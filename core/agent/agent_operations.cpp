@@ -45,7 +45,6 @@ void Agent::begin_work(asio::awaitable<void> work, std::optional<Action> action)
     abandoned_ = false;
     const auto over = [this, action = std::move(action)](const std::exception_ptr& bug) {
         at_work_ = false;
-        --working_;
         if (operation_lock_) operation_lock_->unlock();  // what was abandoned did not come so far
         if (bug && !stopping_ && !abandoned_) std::rethrow_exception(bug);
         const Error interrupted{ErrorCode::interrupted, "interrupted by a fence", {}};
@@ -53,6 +52,7 @@ void Agent::begin_work(asio::awaitable<void> work, std::optional<Action> action)
         if (action && !ended) ended = failover::ActionEnded{*action, interrupted};
         // The next action may begin at once: only when this coroutine has left the cancellation signal.
         asio::post(io_, [this, ended = std::move(ended)] {
+            --working_;  // not earlier, or a reload could come before the outcome is recorded
             learn(ended ? failover::Learned{*ended} : failover::Learned{failover::HostSeen{}});
             if (ended) tell_end(*ended);
             if (held_up_) learn(failover::ActionEnded{*std::exchange(held_up_, std::nullopt), {}, false});

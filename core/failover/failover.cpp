@@ -31,6 +31,7 @@ Failover::Failover(Policy policy, State remembered, LeaseRecord inherited, bool 
       stored_(state_),
       inherited_postmaster_(inherited.postmaster_pid),
       inherited_unleased_(inherited.unleased_since) {
+    state_.operation.reset();  // it ended with the last agent, and nothing would report its end to this one
     // The candidate may have been promoted with another term since.
     if (state_.promotes && state_.promotes->postmaster_pid == 0) state_.promotes.reset();
     said_.can_promise = state_.by_promises;

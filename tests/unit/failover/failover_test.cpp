@@ -364,5 +364,12 @@ TEST(Hook, holds_a_promotion_back_for_a_little_and_is_no_failure) {
     EXPECT_FALSE(says(seat.turn(), Rule::hook_vetoed));
 }
 
+TEST(Reload, DoesNotInheritARunningOperation) {
+    State remembered;
+    remembered.operation = "set_sync_names";
+    Seat seat{Quorum::any, {}, remembered};
+    EXPECT_TRUE(says(seat.turn(), Rule::primary_healthy));
+}
+
 }  // namespace
 }  // namespace pgcm::failover
