@@ -2,13 +2,12 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
-#include <cstring>
-#include <fstream>
+#include <boost/asio/steady_timer.hpp>
 #include <future>
 #include <mutex>
-#include <sstream>
 
 #include "os/files.hpp"
+#include "os/reserve.hpp"
 #include "server/data_directory/operation_log.hpp"
 
 namespace pgcm::agent {
@@ -19,15 +18,25 @@ struct DiskWriter::Queue {
     boost::asio::executor_work_guard<boost::asio::io_context::executor_type> open{io.get_executor()};
     std::atomic<std::size_t> jobs = 0;
     std::promise<void> finished;
+
+    boost::asio::steady_timer next_check{io};
+    bool closing = false;
+    std::atomic<bool> full = false;
+
+    void check_reserve(const std::string& state_dir) {
+        if (closing) return;
+        // The files in server/ may belong to another user, so it has its own reserve. It is created on first use.
+        const auto of_server = state_dir + "/server";
+        full = !replenish_reserve(state_dir) || (exists(of_server).value_or(false) && !replenish_reserve(of_server));
+
+        next_check.expires_after(2s);
+        next_check.async_wait([this, state_dir](const boost::system::error_code&) { check_reserve(state_dir); });
+    }
 };
 
 namespace {
 
 constexpr std::size_t most_jobs = 1000;
-
-Error system_error(const std::string& what, const std::string& path) {
-    return {ErrorCode::failed, what + " " + path + ": " + std::strerror(errno), {}};
-}
 
 }  // namespace
 
@@ -39,6 +48,10 @@ DiskWriter::DiskWriter() : queue_(std::make_shared<Queue>()) {
 }
 
 DiskWriter::~DiskWriter() {
+    boost::asio::post(queue_->io, [queue = queue_.get()] {
+        queue->closing = true;
+        queue->next_check.cancel();
+    });
     queue_->open.reset();
     if (queue_->finished.get_future().wait_for(std::chrono::seconds{1}) == std::future_status::ready)
         thread_.join();
@@ -56,16 +69,23 @@ bool DiskWriter::submit(std::function<void()> job) {
     return true;
 }
 
+void DiskWriter::maintain_reserve(std::string state_dir) {
+    submit([queue = queue_.get(), directory = std::move(state_dir)] { queue->check_reserve(directory); });
+}
+
+bool DiskWriter::is_full() const {
+    return queue_->full;
+}
+
 Result<void> write_durably(const std::string& path, const std::string& text) {
     return write_file(path, text, std::nullopt, 0640);
 }
 
 Result<std::string> read_file(const std::string& path) {
-    std::ifstream file(path, std::ios::binary);
-    if (!file) return fail(system_error("could not read", path));
-    std::ostringstream text;
-    text << file.rdbuf();
-    return text.str();
+    auto text = pgcm::read_file(path);
+    if (!text) return fail(text.error());
+    if (!*text) return fail("could not read " + path + ": No such file or directory");
+    return std::move(**text);
 }
 
 struct LoopPoster::Target {

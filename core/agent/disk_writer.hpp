@@ -19,6 +19,11 @@ class DiskWriter {
     // Runs the jobs in order in the writer's thread. False: the job is dropped, for 1000 wait, and the disk must hang.
     bool submit(std::function<void()> job);
 
+    // From now on keeps the reserve of the state directory filled (os/reserve.hpp). Call it once.
+    void maintain_reserve(std::string state_dir);
+    // Whether the state directory was full at the last check, at most two seconds ago. Never blocks.
+    bool is_full() const;
+
   private:
     struct Queue;
     std::shared_ptr<Queue> queue_;

@@ -103,6 +103,7 @@ class Runner {
         auto lock = FileLock::take(config_.state_dir + "/watch.lock", options_.once ? "watch --once" : "watch");
         if (!lock) return fail(lock.error());
         watch_lock_ = std::move(*lock);
+        disk_.maintain_reserve(config_.state_dir);
         return {};
     }
 

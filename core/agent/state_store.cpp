@@ -6,6 +6,7 @@
 #include "agent/disk_writer.hpp"
 #include "failover/update_state.hpp"
 #include "os/files.hpp"
+#include "os/ownership.hpp"
 #include "output/document.hpp"
 #include "postgres/role_settings.hpp"
 
@@ -63,6 +64,9 @@ Result<void> prepare_state_dir(const std::string& directory) {
     if (!std::filesystem::is_directory(directory))
         return fail("could not create the state directory " + directory + ": " + error.message(),
                     "create it for the user that runs pgcm, or set [state] dir");
+    // Run as root, earlier releases created these files for root.
+    give_to_directory_owner(directory, {"watch.lock", "operation.lock", "state.json", "lease.json", "resumed.json",
+                                        "members.json", "operation.json", "journal.ndjson", "journal.ndjson.1"});
     return {};
 }
 

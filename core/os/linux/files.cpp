@@ -9,6 +9,8 @@
 #include <cstring>
 
 #include "os/linux/descriptor.hpp"
+#include "os/ownership.hpp"
+#include "os/reserve.hpp"
 
 namespace pgcm {
 namespace {
@@ -75,7 +77,7 @@ AsOwner::AsOwner(const std::string& directory) {
     // A link to the directory may be another user's, too.
     const bool others = (::lstat(directory.c_str(), &facts) == 0 && facts.st_uid != 0) ||
                         (::stat(directory.c_str(), &facts) == 0 && facts.st_uid != 0);
-    if (!others || ::geteuid() != 0) return;
+    if (!others || ::geteuid() != 0 || acts_as_another()) return;
     groups_.resize(static_cast<std::size_t>(std::max(::getgroups(0, nullptr), 0)));
     if (::getgroups(static_cast<int>(groups_.size()), groups_.data()) < 0) groups_.clear();
     ::syscall(SYS_setgroups, 0, nullptr);  // glibc's would change all threads
@@ -126,13 +128,41 @@ Result<void> write_file(const std::string& path, const std::string& text, const 
                         std::uint32_t new_mode) {
     const AsOwner owner{parent_of(path)};
     const auto place = real_place(path);
-    if (auto replaced = replace_file(place, text, ownership, new_mode, Durably::yes); !replaced) return replaced;
+    auto replaced = replace_file(place, text, ownership, new_mode, Durably::yes);
+    if (!replaced && !write_from_reserve(place, text, new_mode)) return replaced;
     return sync_directory(parent_of(place));
 }
 
 Result<void> write_unsynced(const std::string& path, const std::string& text) {
     const AsOwner owner{parent_of(path)};
-    return replace_file(path, text, std::nullopt, 0600, Durably::no);
+    auto replaced = replace_file(path, text, std::nullopt, 0600, Durably::no);
+    if (!replaced && !write_from_reserve(path, text, 0600)) return replaced;
+    return {};
+}
+
+bool rewrite_in_place(const std::string& path, const std::string& text) {
+    const Descriptor file{::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)};
+    struct stat facts {};
+    if (!file || ::fstat(file.get(), &facts) != 0 || !S_ISREG(facts.st_mode) || facts.st_nlink != 1) return false;
+    return write_all(file.get(), text) && ::ftruncate(file.get(), static_cast<off_t>(text.size())) == 0 &&
+           ::fsync(file.get()) == 0;
+}
+
+void give_to_directory_owner(const std::string& directory, const std::vector<std::string>& names) {
+    if (::geteuid() != 0) return;
+    const Descriptor parent{::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
+    struct stat owner {};
+    if (!parent || ::fstat(parent.get(), &owner) != 0 || owner.st_uid == 0) return;
+
+    for (const auto& name : names) {
+        const Descriptor entry{::openat(parent.get(), name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC)};
+        struct stat facts {};
+        if (!entry || ::fstat(entry.get(), &facts) != 0 || facts.st_uid != 0) continue;
+        const bool plain_file = S_ISREG(facts.st_mode) && facts.st_nlink == 1;
+        if (!plain_file && !S_ISDIR(facts.st_mode)) continue;
+        // If this fails, opening the file reports the error.
+        if (::fchownat(entry.get(), "", owner.st_uid, owner.st_gid, AT_EMPTY_PATH) != 0) return;
+    }
 }
 
 // Or is empty. A crash, or a disk that was full, may have cut the last line short.

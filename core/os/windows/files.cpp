@@ -6,6 +6,8 @@
 #include <thread>
 
 #include "descriptor.hpp"
+#include "os/ownership.hpp"
+#include "os/reserve.hpp"
 #include "system.hpp"
 
 namespace pgcm {
@@ -120,12 +122,24 @@ tl::expected<std::string, std::error_code> read_whole(const std::string& path, s
 
 Result<void> write_file(const std::string& path, const std::string& text, const std::optional<Ownership>& /*ownership*/,
                         std::uint32_t /*new_mode*/) {
-    return replace_file(real_place(path), text, true);
+    const auto place = real_place(path);
+    auto replaced = replace_file(place, text, true);
+    if (!replaced && !write_from_reserve(place, text, 0600)) return replaced;
+    return {};
 }
 
 Result<void> write_unsynced(const std::string& path, const std::string& text) {
-    return replace_file(path, text, false);
+    auto replaced = replace_file(path, text, false);
+    if (!replaced && !write_from_reserve(path, text, 0600)) return replaced;
+    return {};
 }
+
+bool rewrite_in_place(const std::string& path, const std::string& text) {
+    const auto file = open(path, GENERIC_WRITE, OPEN_EXISTING);
+    return file && write_all(file, text) && ::SetEndOfFile(file.get()) != 0 && ::FlushFileBuffers(file.get()) != 0;
+}
+
+void give_to_directory_owner(const std::string& /*directory*/, const std::vector<std::string>& /*names*/) {}
 
 Result<void> append_line(const std::string& path, const std::string& line) {
     const auto file = open(path, GENERIC_READ | FILE_APPEND_DATA, OPEN_ALWAYS);
