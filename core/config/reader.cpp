@@ -4,30 +4,12 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <stdexcept>
 #include <tuple>
 
 #include "config/nearest.hpp"
+#include "config/toml.hpp"
 #include "config/values.hpp"
 #include "os/files.hpp"
-
-// toml++ 3.3 asserts what a bad file can violate ("[[[" is enough), and release builds of it would go on regardless.
-// Here an assertion is an exception, in every build.
-namespace pgcm::config {
-namespace {
-
-struct TomlAssertion : std::logic_error {
-    using std::logic_error::logic_error;
-};
-[[noreturn]] void toml_assertion(const char* expression) {
-    throw TomlAssertion(expression);
-}
-
-}  // namespace
-}  // namespace pgcm::config
-#undef NDEBUG
-#define TOML_ASSERT(expr) (static_cast<bool>(expr) ? void(0) : ::pgcm::config::toml_assertion(#expr))
-#include <toml++/toml.h>
 
 namespace pgcm::config {
 namespace {
