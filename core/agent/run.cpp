@@ -6,9 +6,11 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "agent/data_directory_lock.hpp"
 #include "failover/members.hpp"
 #include "http/server.hpp"
 #include "os/clock.hpp"
+#include "os/files.hpp"
 #include "os/service_manager.hpp"
 #include "os/signals.hpp"
 #include "os/terminal.hpp"
@@ -103,7 +105,15 @@ class Runner {
         auto lock = FileLock::take(config_.state_dir + "/watch.lock", options_.once ? "watch --once" : "watch");
         if (!lock) return fail(lock.error());
         watch_lock_ = std::move(*lock);
+        if (auto claimed = claim_data_directory(config_.server.data_dir); !claimed) return claimed;
         disk_.maintain_reserve(config_.state_dir);
+        return {};
+    }
+
+    Result<void> claim_data_directory(const std::string& data_dir) {
+        auto locks = lock_data_directory(data_dir);
+        if (!locks) return fail(locks.error());
+        data_directory_locks_ = std::move(*locks);
         return {};
     }
 
@@ -218,6 +228,10 @@ class Runner {
         if (fresh->local != config_.local || fresh->state_dir != config_.state_dir)
             return log_.say(Level::error, "configuration",
                             "kept the old configuration: cluster.local and state.dir change only with a restart");
+        const auto &old_dir = config_.server.data_dir, &new_dir = fresh->server.data_dir;
+        if (options_.for_real() && new_dir != old_dir && real_place(new_dir) != real_place(old_dir))
+            if (const auto claimed = claim_data_directory(new_dir); !claimed)
+                return log_.say(Level::error, "configuration", "kept the old configuration: " + claimed.error().what);
         config_ = std::move(*fresh);
         reload_ = true;
         Facts facts{{"file", config_.path}};
@@ -240,6 +254,7 @@ class Runner {
     ProgressFile progress_{disk_, clock_, config_.state_dir};
     DiskWriter output_;
     FileLock watch_lock_;
+    std::vector<FileLock> data_directory_locks_;
     std::optional<Guard> guard_;
     failover::LeaseRecord inherited_;
     bool reload_ = false;

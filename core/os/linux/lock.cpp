@@ -31,10 +31,19 @@ void FileLock::unlock() {
 Result<FileLock> FileLock::take(const std::string& path, const std::string& who) {
     auto lock = open(path);
     if (!lock || lock->try_lock(who)) return lock;
+    if (errno != EWOULDBLOCK) return fail(system_error("could not lock", path, errno));
     char holder[256] = {};
     const bool named = ::pread(lock->file_.get(), holder, sizeof holder - 1, 0) > 0;
     return fail(ErrorCode::busy, (named ? std::string(holder) : "another pgcm") + " already works on this node",
                 "wait for it to end, or stop it");
+}
+
+Result<FileLock> FileLock::take_directory(const std::string& path) {
+    FileLock lock;
+    lock.file_.reset(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (lock.file_ && ::flock(lock.file_.get(), LOCK_EX | LOCK_NB) == 0) return lock;
+    if (errno == EWOULDBLOCK) return fail(ErrorCode::busy, "another pgcm already works on this node");
+    return fail(system_error("could not lock", path, errno));
 }
 
 }  // namespace pgcm

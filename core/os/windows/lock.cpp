@@ -50,4 +50,8 @@ Result<FileLock> FileLock::take(const std::string& path, const std::string& who)
                 "wait for it to end, or stop it");
 }
 
+Result<FileLock> FileLock::take_directory(const std::string& path) {
+    return fail("could not lock " + path + ": Windows has no locks for directories");
+}
+
 }  // namespace pgcm

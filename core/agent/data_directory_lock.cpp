@@ -1,0 +1,27 @@
+#include "agent/data_directory_lock.hpp"
+
+#include <array>
+#include <filesystem>
+
+#include "os/files.hpp"
+
+namespace pgcm::agent {
+
+Result<std::vector<FileLock>> lock_data_directory(const std::string& data_dir) {
+    std::vector<FileLock> locks;
+    if (data_dir.empty()) return locks;
+
+    const auto directory = std::filesystem::path{real_place(data_dir)}.lexically_normal().string();
+    const auto lock_file = parent_of(directory) + "/." + base_name(directory) + ".agent.lock";
+    std::array attempts{FileLock::take(lock_file, "watch"), FileLock::take_directory(directory)};
+    for (auto& lock : attempts) {
+        if (lock)
+            locks.push_back(std::move(*lock));
+        else if (lock.error().code == ErrorCode::busy)
+            return fail(ErrorCode::busy, "could not lock data directory " + data_dir + ": " + lock.error().what,
+                        "stop the other agent, or correct postgres.data_dir");
+    }
+    return locks;
+}
+
+}  // namespace pgcm::agent
