@@ -21,6 +21,7 @@ struct Node {
     std::string follows{};  // a node's name; empty: the primary
     milliseconds delay{0};  // of its replay
     bool reads = true;      // load balancers may send it readers
+    std::string slot{};     // its replication slot; empty: by the pattern postgres.slot
     // It never leads, and no commit waits for it.
     bool is_copy() const { return !votes || !follows.empty() || delay > milliseconds{0}; }
     bool operator==(const Node&) const = default;

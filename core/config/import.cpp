@@ -7,6 +7,7 @@
 #include <charconv>
 #include <set>
 
+#include "config/conninfo_syntax.hpp"
 #include "config/import_command.hpp"
 #include "config/ini.hpp"
 #include "config/load.hpp"
@@ -64,6 +65,7 @@ class Importer {
     const IniEntry* given(std::string_view key) {
         const auto* entry = main_.find(key);
         asked_for_.insert(entry);
+        if (entry != nullptr && !error_) error_ = entry->invalid;
         return entry != nullptr && !entry->value.empty() ? entry : nullptr;
     }
     std::string value(std::string_view key) {
@@ -122,11 +124,17 @@ void Importer::read_nodes() {
                      "each node is a line \"name = connection string\" there");
     bool holds_password = false;
     for (const auto& entry : cluster_.entries) {
+        if (entry.invalid) {
+            error_ = entry.invalid;
+            return;
+        }
         if (const auto name = NodeName::make(entry.key); !name)
             return wrong(entry.line, name.error().what, name.error().hint);
         const auto conninfo = Conninfo::parse(entry.value);
         // libpq's message may repeat a part of the password.
         if (!conninfo) return wrong(entry.line, "libpq does not take this connection string", conninfo.error().hint);
+        if (const auto separated = check_separators(*conninfo); !separated)
+            return wrong(entry.line, separated.error().what, separated.error().hint);
         holds_password = holds_password || conninfo->get("password") || conninfo->get("sslpassword");
     }
     if (holds_password) tell_above("it holds passwords: let nobody else read the file (chmod 0640), or use a passfile");
@@ -153,6 +161,8 @@ Conninfo Importer::adapted(Conninfo conninfo, const std::string& name) {
         conninfo.set("target_session_attrs", "");
         tell_above(node + "target_session_attrs is left out, pgcm reaches primary and standby alike");
     }
+    // libpq's default, which is not pgcm's. A service file may name another database.
+    if (!conninfo.get("service")) conninfo.set_default("dbname", conninfo.get("user").value_or(""));
     const auto host = conninfo.get("host").value_or(conninfo.get("hostaddr").value_or(""));
     if (host.empty() && !conninfo.get("service")) {
         conninfo.set("host", name);
@@ -174,6 +184,8 @@ void Importer::members() {
         line("local", toml_readable(local_->key));
     else
         tell("local_node_host_name is not given: the node is taken from $PGCM_NODE or the host's name");
+    if (std::ranges::any_of(nodes_, [](const auto& node) { return !node.second.get("dbname"); }))
+        tell("a connection string names no database, so cluster.dbname is used; check that it is the right one");
     line("dbname", toml_readable(nodes_.front().second.get("dbname").value_or("postgres")));
     for (const auto& [name, conninfo] : nodes_) {
         section("[[node]]");

@@ -94,6 +94,20 @@ bool cut_off_own_work(std::string& command, bool elsewhere) {
     return false;
 }
 
+// The same for a final "&& echo primary_conninfo... >>postgresql.auto.conf" without the touch. cmd.exe writes the
+// single quotes of such a line into the file, so they must not be treated as the shell's.
+bool cut_off_echo(std::string& command) {
+    const std::string_view text = command;
+    const auto from = text.rfind("&&");
+    if (from == npos) return false;
+
+    const auto echo = trimmed(text.substr(from + 2));
+    const auto end = end_of_last(echo, "postgresql.auto.conf");
+    if (!echo.starts_with("echo ") || echo.find("primary_conninfo") == npos || end == npos) return false;
+    command = fmt::format("{}{}", trimmed(text.substr(0, from)), foreign_quotes(echo.substr(0, end), echo.substr(end)));
+    return true;
+}
+
 // --- quotes ---
 
 // What a double-quoted string hands on; '$' and '`' that the outer shell expands stay as they are.
@@ -276,7 +290,7 @@ CarriedCommand carry_command(std::string_view seed) {
     std::string text{seed};
     for (const auto& [theirs, ours] : dynamic) replace_all(text, theirs, ours);
     const bool elsewhere = runs_elsewhere(seed);
-    const bool cut = cut_off_own_work(text, elsewhere);
+    const bool cut = cut_off_own_work(text, elsewhere) || (!elsewhere && cut_off_echo(text));
     Requoter requoter;
     const auto requoted = holds_placeholder(text) ? requoter.run(text, 0) : std::optional{text};
     if (!requoted) {
@@ -286,6 +300,9 @@ CarriedCommand carry_command(std::string_view seed) {
     if (cut && !elsewhere)
         out.notes.push_back(
             "the part that lays standby.signal and appends primary_conninfo is left out, pgcm does it itself");
+    if (text.find("echo ") != npos && std::ranges::count(*requoted, '\'') < std::ranges::count(text, '\''))
+        out.notes.emplace_back(
+            "single quotes around a placeholder were removed; restore them if cmd.exe must echo them");
     out.usable = true;
     out.shell = *requoted;
     if (requoter.reads_password()) {

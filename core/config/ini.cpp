@@ -7,21 +7,18 @@
 #include <boost/algorithm/string/trim.hpp>
 #include <sstream>
 
+#include "config/encoding.hpp"
 #include "config/values.hpp"
 
 namespace pgcm::config {
 namespace {
 
-constexpr std::string_view blanks = " \t\r\f\v";
 constexpr std::string_view default_section = "DEFAULT";
 constexpr int max_depth = 10;         // configparser's MAX_INTERPOLATION_DEPTH
 constexpr int max_references = 1000;  // Python has no such bound, and can be kept busy for ever
-
-std::string_view strip(std::string_view text) {
-    const auto first = text.find_first_not_of(blanks);
-    if (first == std::string_view::npos) return {};
-    return text.substr(first, text.find_last_not_of(blanks) - first + 1);
-}
+constexpr std::size_t max_sections = 32;
+constexpr std::size_t max_keys = 256;  // in each section
+constexpr std::size_t max_value_bytes = std::size_t{16} * 1024;
 
 tl::unexpected<Error> wrong(std::string_view path, int line, std::string_view what, std::string hint = {}) {
     return fail(ErrorCode::usage, fmt::format("{}:{}: {}", path, line, what), std::move(hint));
@@ -30,12 +27,14 @@ tl::unexpected<Error> wrong(std::string_view path, int line, std::string_view wh
 // "key = value" or "key: value" goes to the end of the section.
 Result<void> add_entry(IniSection& section, std::string_view text, int number, std::string_view path) {
     const auto delimiter = text.find_first_of("=:");
-    const auto key = strip(text.substr(0, delimiter));
+    const auto key = trim_spaces(text.substr(0, delimiter));
     if (delimiter == std::string_view::npos || key.empty())
         return wrong(path, number, "is neither \"key = value\" nor a section nor a comment");
     if (const auto* other = section.find(key))
         return wrong(path, number, fmt::format("{} stands in line {} already", toml_string(key), other->line));
-    section.entries.push_back({std::string{key}, std::string{strip(text.substr(delimiter + 1))}, number});
+    if (section.entries.size() == max_keys)
+        return wrong(path, number, fmt::format("the section has more than the limit of {} keys", max_keys));
+    section.entries.push_back({std::string{key}, std::string{trim_spaces(text.substr(delimiter + 1))}, number});
     return {};
 }
 
@@ -48,7 +47,7 @@ Result<std::vector<IniSection>> read_lines(std::string_view text, std::string_vi
     int number = 0;
     for (std::string whole; std::getline(lines, whole);) {
         ++number;
-        const auto line = strip(whole);
+        const auto line = trim_spaces(whole);
         if (line.starts_with('#') || line.starts_with(';')) continue;
         if (line.empty()) {
             if (value != nullptr) *value += '\n';
@@ -58,7 +57,7 @@ Result<std::vector<IniSection>> read_lines(std::string_view text, std::string_vi
         if (std::any_of(line.begin(), line.end(),
                         [](char c) { return (static_cast<unsigned char>(c) < 0x20 && c != '\t') || c == 0x7F; }))
             return wrong(path, number, "holds a control character");
-        const auto begin = whole.find_first_not_of(blanks);
+        const auto begin = static_cast<std::size_t>(line.data() - whole.data());
         if (value != nullptr && begin > indent) {
             (*value += '\n') += line;
             continue;
@@ -71,6 +70,9 @@ Result<std::vector<IniSection>> read_lines(std::string_view text, std::string_vi
                 if (other.name == name)
                     return wrong(path, number,
                                  fmt::format("the section [{}] stands in line {} already", name, other.line));
+            if (sections.size() == max_sections)
+                return wrong(path, number,
+                             fmt::format("the file has more than the limit of {} sections", max_sections));
             sections.push_back({std::string{name}, number, {}});
             value = nullptr;
             continue;
@@ -88,19 +90,20 @@ Result<std::vector<IniSection>> read_lines(std::string_view text, std::string_vi
 std::string interpolated(const IniSection& section, std::string_view raw, int depth, int& references,
                          std::string& error) {
     if (depth > max_depth) error = "refers to itself by %(...)s";
-    if (++references > max_references) error = "refers to too many other keys by %(...)s";
+    if (depth > 1 && ++references > max_references) error = "refers to too many other keys by %(...)s";
     std::string out;
     for (std::size_t i = 0; i < raw.size() && error.empty(); ++i) {
+        if (std::max(raw.size(), out.size()) > max_value_bytes) error = "the value is longer than the limit of 16kB";
         if (raw[i] != '%') {
             out += raw[i];
             continue;
         }
         const auto rest = raw.substr(i + 1);
-        const auto close = rest.find(")s");
+        const auto close = rest.starts_with('(') ? rest.find(")s") : std::string_view::npos;
         if (rest.starts_with('%')) {
             out += '%';
             ++i;
-        } else if (rest.starts_with('(') && close != std::string_view::npos) {
+        } else if (close != std::string_view::npos) {
             const auto name = rest.substr(1, close - 1);
             const auto* other = section.find(name);
             if (other == nullptr)
@@ -140,13 +143,16 @@ Result<std::vector<IniSection>> parse_ini(std::string_view text, std::string_vie
     }
     for (auto& section : sections) {
         const IniSection raw = section;
+        int references = 0;
         for (auto& entry : section.entries) {
             std::string error;
-            int references = 0;
-            entry.value = interpolated(raw, entry.value, 1, references, error);
-            if (!error.empty())
-                return wrong(path, entry.line, fmt::format("{}: {}", toml_string(entry.key), error),
-                             "write %% for a %");
+            auto value = interpolated(raw, entry.value, 1, references, error);
+            if (error.empty())
+                entry.value = std::move(value);
+            else
+                entry.invalid =
+                    wrong(path, entry.line, fmt::format("{}: {}", toml_string(entry.key), error), "write %% for a %")
+                        .value();
         }
     }
     return read;

@@ -13,6 +13,7 @@ struct IniEntry {
     std::string key;    // as the file spells it; case does not tell keys apart
     std::string value;  // interpolated: "%%" is "%", "%(key)s" the other key's value; lines joined by '\n'
     int line = 0;
+    std::optional<Error> invalid{};  // interpolation failed, which matters only if the value is used
 };
 
 struct IniSection {

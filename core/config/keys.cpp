@@ -26,6 +26,7 @@ void list_members(Keys& keys, Config& config) {
         keys.text("follows", node.follows);
         keys.duration("delay", node.delay, 0ms, 30 * day);
         keys.flag("reads", node.reads);
+        keys.rare_text("slot", node.slot);
     }
     config.witnesses.resize(keys.count("witness", config.witnesses.size()));
     for (std::size_t i = 0; i < config.witnesses.size(); ++i) {

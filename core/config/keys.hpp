@@ -18,6 +18,8 @@ class Keys {
     virtual std::size_t count(std::string_view name, std::size_t known) = 0;
 
     virtual void text(std::string_view key, std::string& value) = 0;
+    // Shown only if it is set, so that agents of an earlier release can read the membership.
+    virtual void rare_text(std::string_view key, std::string& value) { text(key, value); }
     virtual void path(std::string_view key, std::string& value) { text(key, value); }  // absolute, or ""
     virtual void token(std::string_view key, std::string& value) = 0;                  // a secret
     virtual void flag(std::string_view key, bool& value) = 0;

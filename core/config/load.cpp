@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/validate.hpp"
+#include "model/slot_names.hpp"
 
 namespace pgcm::config {
 namespace {
@@ -13,6 +14,9 @@ void fill_policy(Config& config) {
     policy.cluster = config.cluster;
     policy.local = config.local;
     policy.managed = config.server.managed;
+    for (const auto& node : config.nodes)
+        if (!node.slot.empty() && !config.server.slot.empty())
+            add_explicit_slot(config.server.slot, node.name, node.slot);
     policy.slot = config.server.slot;
     policy.lease_ttl = config.lease.ttl;
     policy.fence_margin = config.lease.fence_margin;

@@ -39,6 +39,10 @@ std::string nearest_section(std::string_view name) {
 }
 
 std::size_t edit_distance(std::string_view a, std::string_view b) {
+    constexpr std::size_t compared_bytes = 200;  // a file may consist of one huge key
+    a = a.substr(0, compared_bytes);
+    b = b.substr(0, compared_bytes);
+
     // Three rows of the table of distances between prefixes; a swap looks two rows back.
     std::vector<std::size_t> before_last(b.size() + 1), last(b.size() + 1), row(b.size() + 1);
     for (std::size_t j = 0; j <= b.size(); ++j) row[j] = j;

@@ -6,13 +6,23 @@
 #include <algorithm>
 #include <tuple>
 
+#include "config/conninfo_syntax.hpp"
 #include "config/nearest.hpp"
 #include "config/toml.hpp"
+#include "config/toml_syntax.hpp"
 #include "config/values.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::config {
 namespace {
+
+// Validation compares every pair of nodes.
+constexpr std::size_t max_repeated_sections = 256;
+
+// Accepted and ignored: the first release read them for an etcd lease that was never implemented.
+bool is_obsolete(std::string_view section, std::string_view key) {
+    return section == "lease" && (key == "etcd" || key == "ca" || key == "cert" || key == "key");
+}
 
 bool breaks_the_parser(std::string_view toml) {
     try {
@@ -99,11 +109,14 @@ struct Reader::File {
 };
 
 toml::table Reader::File::parse(std::string_view toml, const std::string& from) {
+    if (const auto line = line_of_excess_dots(toml)) {
+        fail({{*line, 1}, {}, {}}, "", fmt::format("the keys have more than the limit of {} dots", max_key_dots));
+        return {};
+    }
     try {
         return toml::parse(toml, from);
     } catch (const toml::parse_error& found) {
-        const bool bare = found.description().find("could not determine value type") != std::string_view::npos;
-        fail(found.source(), "", found.description(), bare ? "text stands in double quotes: name = \"orders\"" : "");
+        fail(found.source(), "", found.description(), syntax_hint(toml, found.source().begin.line));
     } catch (const TomlAssertion&) {
         fail({{breaking_line(toml), 1}, {}, {}}, "", "this line is not TOML");
     }
@@ -111,6 +124,7 @@ toml::table Reader::File::parse(std::string_view toml, const std::string& from) 
 }
 
 void Reader::File::check_section(const toml::key& key, const toml::node& value) {
+    if (error) return;
     const auto name = key.str();
     if (name == "refused_until_edited")
         return fail(
@@ -132,6 +146,8 @@ void Reader::File::check_section(const toml::key& key, const toml::node& value) 
              fmt::format("write [[{}]], with two brackets, once for each", name));
     };
     if (!value.is_array()) return not_sections(key.source(), value);
+    if (value.as_array()->size() > max_repeated_sections)
+        return fail(key.source(), name, fmt::format("more than the limit of {} sections", max_repeated_sections));
     for (const auto& element : *value.as_array()) {
         if (!element.is_table()) return not_sections(element.source(), element);
         check_keys(*known, *element.as_table());
@@ -140,7 +156,7 @@ void Reader::File::check_section(const toml::key& key, const toml::node& value) 
 
 void Reader::File::check_keys(const SectionKeys& known, const toml::table& table) {
     for (const auto& [key, value] : in_order(table))
-        if (!known.has(key->str()))
+        if (!known.has(key->str()) && !is_obsolete(known.section, key->str()))
             return fail(key->source(), fmt::format("{}.{}", known.section, shown(key->str())),
                         fmt::format("there is no such key; the nearest is {}", nearest_key(known, key->str())),
                         fmt::format("{} takes {}", known.header(), fmt::join(known.keys, ", ")));
@@ -185,7 +201,7 @@ void Reader::section(std::string_view name, std::size_t index) {
 
 std::size_t Reader::count(std::string_view name, std::size_t) {
     const auto* value = file_->root.get(name);
-    return value != nullptr && value->is_array() ? value->as_array()->size() : 0;
+    return !file_->error && value != nullptr && value->is_array() ? value->as_array()->size() : 0;
 }
 
 template <class T>
@@ -242,6 +258,10 @@ void Reader::token(std::string_view key, std::string& out) {
 }
 
 void Reader::flag(std::string_view key, bool& out) {
+    const auto* value = file_->value(label(key), index_);
+    if (const auto* word = value != nullptr ? value->as_string() : nullptr)
+        if (const auto meant = boolean_meant(word->get()); !meant.empty())
+            return refuse(key, "expected true or false, found a string", fmt::format("write {} = {}", key, meant));
     if (const auto* flag = find<bool>(key, "true or false")) out = *flag;
 }
 
@@ -272,7 +292,7 @@ void Reader::size(std::string_view key, std::optional<std::uint64_t>& out) {
     const auto* value = file_->value(label(key), index_);
     if (const auto* number = value != nullptr ? value->as_integer() : nullptr)
         return refuse(key, fmt::format("{} has no unit", number->get()),
-                      "write \"16MB\" or the like; the units are B, kB, MB, GB and TB (1024 each)");
+                      "write a string with one of the units B, kB, MB, GB and TB (1024 each)");
     std::string text = "none";
     this->text(key, text);
     if (text == "none") return;
@@ -321,8 +341,12 @@ void Reader::command(std::string_view key, Command& out) {
         if (const auto wrong = wrong_placeholder(word))
             return refuse(key, fmt::format("{} is no placeholder", *wrong),
                           fmt::format("the placeholders are {{{}}}", fmt::join(placeholders, "}, {")));
-    if (placeholder_in_backquotes(command.shell))
-        return refuse(key, "has a placeholder between backquotes", "write $(...) instead of `...`");
+    if (placeholder_in_backquotes(command.shell)) {
+        const bool posix_shell = is_absolute("/");
+        const auto converted = posix_shell ? without_backquotes(command.shell) : std::nullopt;
+        if (!converted) return refuse(key, "has a placeholder between backquotes", "write $(...) instead of `...`");
+        command.shell = *converted;
+    }
     out = std::move(command);
 }
 
@@ -339,6 +363,8 @@ void Reader::conninfo(std::string_view key, std::optional<Conninfo>& out) {
     if (text == nullptr || !is_plain(key, *text)) return;
     auto parsed = Conninfo::parse(*text);
     if (!parsed) return refuse(key, parsed.error().what, parsed.error().hint);
+    if (const auto separated = check_separators(*parsed); !separated)
+        return refuse(key, separated.error().what, separated.error().hint);
     if (parsed->get("password") || parsed->get("sslpassword")) refuse_secret(key, "a password");
     out = std::move(*parsed);
 }

@@ -7,6 +7,7 @@
 #include "config/keys.hpp"
 #include "config/nearest.hpp"
 #include "config/values.hpp"
+#include "model/slot_names.hpp"
 
 namespace pgcm::config {
 namespace {
@@ -18,6 +19,7 @@ class Shown : public Keys {
   public:
     explicit Shown(Config config) {
         json_ = {{"schema", "pgcm.config/1"}, {"path", config.path}};
+        config.server.slot = slot_pattern(config.server.slot);
         list_keys(*this, config);
     }
     const std::string& toml() const { return toml_; }
@@ -34,6 +36,9 @@ class Shown : public Keys {
     }
     void text(std::string_view key, std::string& value) override {
         add(key, toml_readable(value), value.empty() ? Json() : Json(value));
+    }
+    void rare_text(std::string_view key, std::string& value) override {
+        add_some(key, value.empty() ? std::nullopt : std::optional{value});
     }
     void token(std::string_view key, std::string& value) override {
         std::string mask = value.empty() ? "" : "********";

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
+#include <boost/crc.hpp>
 
 #include "config/values.hpp"
 #include "postgres/lock_keys.hpp"
@@ -80,6 +81,31 @@ std::string folded(const NodeName& name) {
     return boost::to_lower_copy(application_name(name), std::locale::classic());
 }
 
+std::string slot_of(const Config& config, const Node& node) {
+    return node.slot.empty() ? slot_name(config.server.slot, node.name) : node.slot;
+}
+
+// Slot names are ASCII, so names in another script all become underscores. The first such node keeps that slot; a later
+// one gets a checksum appended, which is stored in the membership and so outlasts the removal of the first.
+void settle_slot(Reader& reader, Config& config, std::size_t index) {
+    auto& node = config.nodes[index];
+    if (slot_name(node.slot, node.name) != node.slot)
+        reader.fail("node.slot", toml_string(node.slot) + " is not a valid replication slot name",
+                    "use at most 63 lower case letters, digits and underscores", index);
+
+    const auto& name = node.name.str();
+    const bool is_ascii = std::ranges::all_of(name, [](char c) { return static_cast<unsigned char>(c) < 0x80; });
+    if (is_ascii || !node.slot.empty() || config.server.slot.find("{node}") == std::string::npos) return;
+
+    const auto slot = slot_of(config, node);
+    const auto has_slot = [&](const Node& other) { return slot_of(config, other) == slot; };
+    if (&*std::ranges::find_if(config.nodes, has_slot) == &node) return;
+
+    boost::crc_32_type checksum;
+    checksum.process_bytes(name.data(), name.size());
+    node.slot = fmt::format("{:.55}{:08x}", slot, checksum.checksum());
+}
+
 // Two nodes must not have one application_name or one slot.
 void validate_pair(Reader& reader, const Config& config, std::size_t first, std::size_t second) {
     const auto& pattern = config.server.slot;
@@ -95,9 +121,8 @@ void validate_pair(Reader& reader, const Config& config, std::size_t first, std:
         refuse("application_name", application_name(other), ", as PostgreSQL compares it",
                "give one of them another name");
     if (pattern.find("{node}") != std::string::npos) {
-        if (slot_name(pattern, one) == slot_name(pattern, other))
-            refuse("replication slot", slot_name(pattern, other), "",
-                   "give one of them another name, or postgres.slot a shorter pattern");
+        if (const auto slot = slot_of(config, config.nodes[second]); slot == slot_of(config, config.nodes[first]))
+            refuse("replication slot", slot, "", "give one of them another name, or postgres.slot a shorter pattern");
     } else if (!pattern.empty() && first == 1) {
         // A slot of a fixed name serves the one standby that a cluster of two has.
         refuse("replication slot", pattern, "", "put {node} into postgres.slot");
@@ -156,6 +181,7 @@ void validate_members(Reader& reader, Config& config, const HostIdentity& around
     for (std::size_t i = 0; i < config.nodes.size(); ++i) {
         if (const auto& local = config.nodes[i].local_conninfo)
             validate_conninfo(reader, "node.local_conninfo", *local, i);
+        settle_slot(reader, config, i);
         for (std::size_t other = 0; other < i; ++other) validate_pair(reader, config, other, i);
         validate_copy(reader, config, i);
     }
@@ -189,6 +215,10 @@ void validate_sync(Reader& reader, Config& config) {
     }
 }
 
+milliseconds renewal_time(const Policy& policy) {
+    return policy.quorum == Quorum::majority ? policy.scan_period + policy.probe_timeout : 0ms;
+}
+
 void validate_lease(Reader& reader, const Config& config) {
     const auto& policy = config.policy;
     const auto& lease = config.lease;
@@ -198,8 +228,7 @@ void validate_lease(Reader& reader, const Config& config) {
     if (lease.fence_margin >= lease.ttl)
         reader.fail("lease.fence_margin",
                     fmt::format("lease.fence_margin ({}) must be under lease.ttl ({})", margin, ttl));
-    if (policy.quorum == Quorum::majority &&
-        policy.scan_period + policy.probe_timeout >= lease.ttl - lease.fence_margin)
+    if (renewal_time(policy) >= lease.ttl - lease.fence_margin)
         reader.fail("lease.ttl",
                     fmt::format("timing.scan_period ({}) + timing.probe_timeout ({}) = {} must be under lease.ttl ({}) "
                                 "- lease.fence_margin ({}) = {}",
@@ -339,6 +368,9 @@ void validate_serve(Reader& reader, const Serve& serve) {
 void validate_rules(Reader& reader, Config& config) {
     auto& policy = config.policy;
     if (!reader.given("failover.quorum")) policy.quorum = count_voters(config) >= 3 ? Quorum::majority : Quorum::any;
+    // Files of the first release rely on its longer default.
+    const bool too_short = config.lease.ttl <= config.lease.fence_margin + renewal_time(policy);
+    if (!reader.given("lease.ttl") && too_short) config.lease.ttl = 10s;
     // The locks of a candidate ripen for that long anyway.
     if (!reader.given("timing.failover_after") && policy.quorum == Quorum::majority)
         policy.failover_after = config.lease.ttl;

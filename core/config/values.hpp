@@ -18,8 +18,7 @@ std::string toml_string(std::string_view text);
 std::string toml_readable(std::string_view text);
 std::string toml_array(const std::vector<std::string>& texts);
 
-// A whole number and a unit, "250ms". Units: ms, s, m (or min, as PostgreSQL has it), h, d. Error: usage; the hint
-// shows a right spelling.
+// Such as "250ms", "0.5s", "5 minutes" or "1h30m". Units: ms, s, m, h, d, or their names, in any case. Error: usage.
 Result<milliseconds> parse_duration(std::string_view text);
 // In the largest unit that leaves no rest: 90000 ms is "90s", 60000 ms is "1m".
 std::string print_duration(milliseconds duration);
@@ -41,5 +40,7 @@ std::optional<std::string> wrong_placeholder(std::string_view text);
 
 // Whether a placeholder stands between `backquotes`, for which pgcm does not quote; in $(...) it does.
 bool placeholder_in_backquotes(std::string_view shell);
+// The same command with $(...) in the place of `...`. Empty if a backquote is not closed.
+std::optional<std::string> without_backquotes(std::string_view shell);
 
 }  // namespace pgcm::config

@@ -4,6 +4,8 @@
 
 #include <cctype>
 
+#include "model/slot_names.hpp"
+
 namespace pgcm {
 namespace {
 
@@ -60,7 +62,9 @@ std::string application_name(const NodeName& node) {
 }
 
 std::string slot_name(std::string_view pattern, const NodeName& node) {
-    std::string out{pattern};
+    if (auto slot = explicit_slot(pattern, node); !slot.empty()) return slot;
+
+    auto out = slot_pattern(pattern);
     if (const auto at = out.find("{node}"); at != std::string::npos) out.replace(at, 6, node.str());
     for (char& c : out) {
         const auto byte = static_cast<unsigned char>(c);

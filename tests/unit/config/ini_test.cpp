@@ -14,7 +14,11 @@ std::string value_of(const std::string& text, std::string_view key) {
 
 std::string error_of_ini(const std::string& text) {
     const auto sections = parse_ini(text, "c.ini");
-    if (sections) return "no error";
+    if (sections) {
+        for (const auto& entry : sections->at(0).entries)
+            if (entry.invalid) return entry.invalid->what;
+        return "no error";
+    }
     return sections.error().code == ErrorCode::usage ? sections.error().what : "not a usage error";
 }
 

@@ -37,8 +37,8 @@ const Case cases[] = {
     {"unknown_key", "[timing]\nscan_perod = \"1s\"\n", unknown_key.c_str()},
     {"misplaced_key", "[timing]\n  ttl = \"1s\"\n", misplaced_key.c_str()},
     {"bare_word", "[failover]\nmode = manual\n",
-     "f:10:8: Error while parsing value: could not determine value type | text stands in double quotes: "
-     "name = \"orders\""},
+     "f:10:8: Error while parsing value: could not determine value type | put the value in double quotes: "
+     "mode = \"manual\""},
     {"unknown_section", "[timings]\n", "f:9:2: timings: there is no such section; the nearest is [timing]"},
     {"odd_key", "[hooks]\n\"on event\" = []\n",
      "f:10:1: hooks.\"on event\": there is no such key; the nearest is on_event | [hooks] takes on_event, "
@@ -49,7 +49,8 @@ const Case cases[] = {
     {"fraction", "[lease]\nport = 1.5\n", "f:10:8: lease.port: expected an integer, found a floating-point number"},
     {"subsection", "[cluster.x]\n",
      "f:9:10: cluster.x: there is no such key; the nearest is name | [cluster] takes name, local, dbname"},
-    {"text_for_flag", "[sync]\nstrict = \"yes\"\n", "f:10:10: sync.strict: expected true or false, found a string"},
+    {"text_for_flag", "[sync]\nstrict = \"yes\"\n",
+     "f:10:10: sync.strict: expected true or false, found a string | write strict = true"},
     {"date_for_text", "[log]\nformat = 1979-05-27\n", "f:10:10: log.format: expected a string, found a date or time"},
     {"text_for_list", "[rejoin]\nmethods = \"rewind\"\n",
      "f:10:11: rejoin.methods: expected an array of strings, found a string"},
@@ -64,22 +65,20 @@ const Case cases[] = {
     {"no_unit", "[timing]\nscan_period = 10\n",
      "f:10:15: timing.scan_period: 10 has no unit | write \"10s\", if seconds are meant"},
     {"no_unit_in_text", "[timing]\nscan_period = \"10\"\n",
-     "f:10:15: timing.scan_period: \"10\" has no unit | write \"10s\"; the units are ms, s, m, h and d"},
+     "f:10:15: timing.scan_period: \"10\" has no unit | write a number and one of the units ms, s, m, h and d"},
     {"wrong_unit", "[timing]\nscan_period = \"10kB\"\n",
-     "f:10:15: timing.scan_period: \"10kB\" has the unit \"kB\", which there is not | write \"10s\"; the units are ms, "
-     "s, "
+     "f:10:15: timing.scan_period: \"10kB\" has the unknown unit \"kB\" | write a number and one of the units ms, s, "
      "m, h and d"},
     {"flag_for_duration", "[timing]\nscan_period = true\n",
      "f:10:15: timing.scan_period: expected a duration such as \"10s\", found a boolean"},
     {"too_short", "[timing]\nscan_period = \"1ms\"\n", "f:10:15: timing.scan_period: 1ms is not within 20ms and 1h"},
     {"too_long", "[timing]\nfailover_after = \"25h\"\n", "f:10:18: timing.failover_after: 25h is not within 0s and 1d"},
     {"size_without_unit", "[failover]\nmax_lag = 16\n",
-     "f:10:11: failover.max_lag: 16 has no unit | write \"16MB\" or the like; the units are B, kB, MB, GB and TB (1024 "
+     "f:10:11: failover.max_lag: 16 has no unit | write a string with one of the units B, kB, MB, GB and TB (1024 "
      "each)"},
-    {"size_of_wrong_unit", "[failover]\nmax_lag = \"16mb\"\n",
-     "f:10:11: failover.max_lag: \"16mb\" has the unit \"mb\", which there is not | write \"16MB\"; the units are B, "
-     "kB, "
-     "MB, GB and TB (1024 each)"},
+    {"size_of_wrong_unit", "[failover]\nmax_lag = \"16s\"\n",
+     "f:10:11: failover.max_lag: \"16s\" has the unknown unit \"s\" | write a number and one of the units B, kB, MB, "
+     "GB and TB (1024 each)"},
     {"port_zero", "[lease]\nport = 0\n", "f:10:8: lease.port: 0 is not within 1 and 65535"},
     {"huge_number", "[lease]\nport = 4294967297\n", "f:10:8: lease.port: 4294967297 is not within 1 and 65535"},
     {"unknown_choice", "[failover]\nmode = \"atuo\"\n", "f:10:8: failover.mode: \"atuo\" is none of auto, manual"},
@@ -161,7 +160,7 @@ const Case cases[] = {
      "f:10:9: commands.start: {pgdata} is no placeholder | the placeholders are {data_dir}, {slot}, "
      "{primary_conninfo}, "
      "{node}"},
-    {"placeholder_in_backquotes", "[commands]\nstart = \"x `ls {data_dir}`\"\n",
+    {"placeholder_in_open_backquote", "[commands]\nstart = \"x `ls {data_dir}\"\n",
      "f:10:9: commands.start: has a placeholder between backquotes | write $(...) instead of `...`"},
     {"no_program", "[commands]\nstop = [\"\"]\n",
      "f:10:8: commands.stop: names no program | the first word is the program"},

@@ -20,18 +20,31 @@ TEST(Units, DurationsAreRead) {
     EXPECT_EQ(parse_duration("10 s").value(), 10s);
 }
 
+TEST(Units, AsPeopleTypeThem) {
+    EXPECT_EQ(parse_duration("0.5s").value(), 500ms);
+    EXPECT_EQ(parse_duration("1.001s").value(), 1001ms);
+    EXPECT_EQ(parse_duration(".25h").value(), 15min);
+    EXPECT_EQ(parse_duration(" 5\u00A0Minutes ").value(), 5min);
+    EXPECT_EQ(parse_duration("1h 30m").value(), 90min);
+    EXPECT_EQ(parse_size("1gb").value(), 1073741824U);
+    EXPECT_EQ(parse_size("1.5 KiB").value(), 1536U);
+}
+
 TEST(Units, WrongDurationsSayWhy) {
     EXPECT_EQ(what(parse_duration("10")), R"("10" has no unit)");
-    EXPECT_EQ(parse_duration("10").error().hint, R"(write "10s"; the units are ms, s, m, h and d)");
+    EXPECT_EQ(parse_duration("10").error().hint, "write a number and one of the units ms, s, m, h and d");
     EXPECT_EQ(what(parse_duration("")), R"("" is not a duration)");
     EXPECT_EQ(what(parse_duration("soon")), R"("soon" is not a duration)");
-    EXPECT_EQ(parse_duration("soon").error().hint, R"(write a whole number and a unit, such as "10s")");
+    EXPECT_EQ(parse_duration("soon").error().hint, "write a number and one of the units ms, s, m, h and d");
     EXPECT_EQ(what(parse_duration("-1s")), R"("-1s" is not a duration)");
-    EXPECT_EQ(what(parse_duration(" 1s")), R"(" 1s" is not a duration)");
-    EXPECT_EQ(what(parse_duration("10x")), R"("10x" has the unit "x", which there is not)");
-    EXPECT_EQ(what(parse_duration("10S")), R"("10S" has the unit "S", which there is not)");
-    EXPECT_EQ(what(parse_duration("1.5s")), R"("1.5s" has the unit ".5s", which there is not)");
-    EXPECT_EQ(what(parse_duration("10MB")), R"("10MB" has the unit "MB", which there is not)");
+    EXPECT_EQ(what(parse_duration("10x")), R"("10x" has the unknown unit "x")");
+    EXPECT_EQ(what(parse_duration("10MB")), R"("10MB" has the unknown unit "MB")");
+    EXPECT_EQ(what(parse_duration("1,500s")), R"("1,500s" has a comma; the decimal separator is a point)");
+    EXPECT_EQ(what(parse_duration("1 500ms")), R"("1 500ms" is not a duration)");
+    EXPECT_EQ(what(parse_duration("1.2.3s")), R"("1.2.3s" is not a duration)");
+    EXPECT_EQ(what(parse_duration("1s 2s")), R"("1s 2s" is not a duration)");
+    EXPECT_EQ(what(parse_duration("1h30")), R"("1h30" has no unit)");
+    EXPECT_EQ(what(parse_duration("0.5ms")), R"("0.5ms" is less than 1ms)");
     EXPECT_EQ(what(parse_duration("99999999999999999999s")), R"("99999999999999999999s" is too large)");
     EXPECT_EQ(what(parse_duration("9223372036854775807s")), R"("9223372036854775807s" is too large)");
     EXPECT_EQ(parse_duration("10").error().code, ErrorCode::usage);
@@ -44,8 +57,8 @@ TEST(Units, SizesCountBy1024) {
     EXPECT_EQ(parse_size("1GB").value(), 1073741824U);
     EXPECT_EQ(parse_size("2TB").value(), 2199023255552U);
     EXPECT_EQ(what(parse_size("16")), R"("16" has no unit)");
-    EXPECT_EQ(parse_size("16").error().hint, R"(write "16MB"; the units are B, kB, MB, GB and TB (1024 each))");
-    EXPECT_EQ(what(parse_size("16mb")), R"("16mb" has the unit "mb", which there is not)");
+    EXPECT_EQ(parse_size("16").error().hint, "write a number and one of the units B, kB, MB, GB and TB (1024 each)");
+    EXPECT_EQ(what(parse_size("16Mbit")), R"("16Mbit" has the unknown unit "Mbit")");
     EXPECT_EQ(what(parse_size("big")), R"("big" is not a size)");
     EXPECT_EQ(what(parse_size("8388608TB")), R"("8388608TB" is too large)");
 }
