@@ -7,6 +7,7 @@
 #include "config/load.hpp"
 #include "config/subcommands.hpp"
 #include "exit.hpp"
+#include "input.hpp"
 #include "options.hpp"
 #include "preflight/checkup.hpp"
 #include "preflight/findings.hpp"
@@ -42,7 +43,8 @@ Result<int> show(const Options& options) {
 }
 
 Result<int> import(const std::string& path, const Options& options) {
-    const auto text = read_input(path);
+    constexpr std::size_t max_megabytes = 1;
+    const auto text = read_text(path, max_megabytes);
     if (!text) return fail(text.error());
     const auto imported = config::import_ini(*text, path);
     if (!imported) return fail(imported.error());

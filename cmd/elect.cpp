@@ -2,10 +2,10 @@
 
 #include "agent/state_store.hpp"
 #include "exit.hpp"
-#include "failover/decide.hpp"
 #include "monitor/observer.hpp"
 #include "output/human.hpp"
 #include "output/json.hpp"
+#include "replay.hpp"
 #include "saved.hpp"
 
 namespace pgcm::cmd {
@@ -16,11 +16,6 @@ Result<int> show(const View& view, const State& state, const Policy& policy, con
     return print(options.for_people() ? output::election_table(election, options.style())
                                       : output::election_json(election, output::Layout::indented),
                  election.primary || election.winner ? done : refused);
-}
-
-output::Replayed again(const output::JournalRecord& record) {
-    return {record.view.at, record.view.taken_at, record.decision,
-            failover::decide(record.view, record.state, record.policy)};
 }
 
 Result<int> show(const std::vector<output::Replayed>& turns, const Options& options) {
@@ -35,8 +30,8 @@ Result<int> show(const std::vector<output::Replayed>& turns, const Options& opti
 Result<int> replay(const std::string& path, const Options& options) {
     std::vector<output::Replayed> turns;
     RecordReader reader(path, options);
-    const auto read = each_line(path, [&](std::string_view line, bool) {
-        if (const auto record = reader.take(line)) turns.push_back(again(*record));
+    const auto read = each_line({path}, [&](std::string_view line, bool) {
+        if (const auto record = reader.take(line)) turns.push_back(replay_record(*record, line));
     });
     if (!read) return fail(read.error());
     if (turns.empty())
@@ -55,7 +50,8 @@ Result<int> run(const std::optional<std::string>& path, const std::optional<std:
         const auto& last = saved->records.back();
         if (!saved->journal) return show(last.view, last.state, last.policy, options);
         std::vector<output::Replayed> turns;
-        for (const auto& record : saved->records) turns.push_back(again(record));
+        for (std::size_t i = 0; i < saved->records.size(); ++i)
+            turns.push_back(replay_record(saved->records[i], saved->lines[i]));
         return show(turns, options);
     }
     const auto config = options.configuration_to_look();

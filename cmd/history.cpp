@@ -1,18 +1,18 @@
-#include <cstdio>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
 #include "agent/disk_writer.hpp"
 #include "config/subcommands.hpp"
-#include "config/values.hpp"
 #include "exit.hpp"
 #include "failover/alerts.hpp"
 #include "failover/decide.hpp"
+#include "moment.hpp"
 #include "os/files.hpp"
 #include "output/human.hpp"
 #include "output/json.hpp"
 #include "output/read_journal.hpp"
 #include "output/story.hpp"
+#include "replay.hpp"
 #include "saved.hpp"
 #include "server/data_directory/operation_log.hpp"
 
@@ -30,25 +30,6 @@ struct HistoryFlags {
     std::size_t number() const { return explain.value_or(story.value_or(0)); }
 };
 
-// "2h": so long ago; or a time as "2026-11-26T17:01:02Z" or "2026-11-26 17:01". Error: usage.
-Result<WallTime> moment_of(const std::string& text, WallTime now) {
-    if (const auto ago = config::parse_duration(text)) return now - *ago;
-    int y = 0, h = 0, m = 0, s = 0, end = 0;
-    unsigned month = 0, d = 0;
-    char between = 0;
-    const int read = std::sscanf(text.c_str(), "%4d-%2u-%2u%n%c%2d:%2d%n:%2d%n", &y, &month, &d, &end, &between, &h, &m,
-                                 &end, &s, &end);
-    const std::chrono::year_month_day date{std::chrono::year{y}, std::chrono::month{month}, std::chrono::day{d}};
-    const auto rest = text.substr(std::min(static_cast<std::size_t>(end), text.size()));
-    const bool complete = read == 3 || ((read == 6 || read == 7) && (between == ' ' || between == 'T'));
-    if (!complete || !date.ok() || h < 0 || h > 23 || m < 0 || m > 59 || s < 0 || s > 60 ||
-        !(rest.empty() || rest == "Z"))
-        return fail(ErrorCode::usage, "--since: \"" + text + "\" is neither a duration nor a time",
-                    "write 2h, or 2026-11-26T17:01:00Z; times are UTC");
-    return WallTime{std::chrono::sys_days{date}} + std::chrono::hours{h} + std::chrono::minutes{m} +
-           std::chrono::seconds{s};
-}
-
 Result<std::vector<std::string>> files_of(const HistoryFlags& flags, const Options& options) {
     if (flags.journal) return std::vector<std::string>{*flags.journal};
     const auto config = options.configuration();
@@ -56,19 +37,24 @@ Result<std::vector<std::string>> files_of(const HistoryFlags& flags, const Optio
     return journal_files(config->state_dir);
 }
 
-Result<output::HistoryReader> read(const HistoryFlags& flags, std::optional<WallTime> since, const Options& options) {
+// `wanted_line` receives the text of the decision that the flags ask for.
+Result<output::HistoryReader> read(const HistoryFlags& flags, std::optional<WallTime> since, const Options& options,
+                                   std::string* wanted_line = nullptr) {
     const auto files = files_of(flags, options);
     if (!files) return fail(files.error());
     output::HistoryReader reader(since, flags.number());
-    for (const auto& file : *files)
-        if (auto read = each_line(file, [&](std::string_view line, bool whole) { reader.take(line, whole); }); !read)
-            return fail(read.error());
+    const auto read = each_line(*files, [&](std::string_view line, bool whole) {
+        if (wanted_line != nullptr && !reader.wanted()) *wanted_line = line;
+        reader.take(line, whole);
+    });
+    if (!read) return fail(read.error());
     return reader;
 }
 
 // One decision with all that it was made from.
-std::string explanation(const output::JournalRecord& record, std::size_t number, const Options& options) {
-    const bool same = failover::decide(record.view, record.state, record.policy) == record.decision;
+std::string explanation(const output::JournalRecord& record, std::string_view line, std::size_t number,
+                        const Options& options) {
+    const bool same = replay_record(record, line).same();
     if (!options.for_people()) {
         Json document{{"schema", "pgcm.explanation/1"}, {"number", number}, {"decided_again_the_same", same}};
         document["record"] = Json::parse(output::write_record(record));
@@ -100,7 +86,8 @@ std::string story(const output::JournalRecord& record, std::size_t number) {
 // Of --explain and --story.
 Result<int> tell_one(const HistoryFlags& flags, const Options& options) {
     const auto number = flags.number();
-    const auto reader = read(flags, {}, options);
+    std::string line;
+    const auto reader = read(flags, {}, options, &line);
     if (!reader) return fail(reader.error());
     if (!reader->wanted())
         return fail(ErrorCode::usage,
@@ -111,7 +98,8 @@ Result<int> tell_one(const HistoryFlags& flags, const Options& options) {
         return fail(ErrorCode::usage,
                     "decision " + std::to_string(number) + " turns on " + untold + ", for which stories have no words",
                     "pgcm history --export keeps it whole, and pgcm elect --replay decides it again");
-    return print(flags.story ? story(*reader->wanted(), number) : explanation(*reader->wanted(), number, options));
+    return print(flags.story ? story(*reader->wanted(), number)
+                             : explanation(*reader->wanted(), line, number, options));
 }
 
 // What the hooks are called with may hold addresses and tokens of other services.
@@ -148,15 +136,13 @@ Result<int> write_bundle(const HistoryFlags& flags, std::optional<WallTime> sinc
     head["configuration"] = config ? configuration_for_strangers(*config) : Json(nullptr);
     std::string text = head.dump(-1, ' ', true, Json::error_handler_t::replace) + "\n";
     std::size_t lines = 0, damaged = 0;
-    for (const auto& file : *files) {
-        const auto read = each_line(file, [&](std::string_view line, bool) {
-            if (line.empty() || output::schema_of(line) == output::bundle_schema) return;
-            const auto at = time_of(line);
-            if (!at) ++damaged;
-            if (at && (!since || *at >= *since)) text += std::string(line) + "\n", ++lines;
-        });
-        if (!read) return fail(read.error());
-    }
+    const auto read = each_line(*files, [&](std::string_view line, bool) {
+        if (line.empty() || output::schema_of(line) == output::bundle_schema) return;
+        const auto at = time_of(line);
+        if (!at) ++damaged;
+        if (at && (!since || *at >= *since)) text += std::string(line) + "\n", ++lines;
+    });
+    if (!read) return fail(read.error());
     if (!options.quiet && damaged > 0)
         std::cerr << "pgcm: warning: " << damaged << " lines of the journal could not be read and are left out\n";
     if (*flags.bundle == "-") return print(text);
@@ -175,9 +161,10 @@ Result<int> write_bundle(const HistoryFlags& flags, std::optional<WallTime> sinc
 Result<int> run(const HistoryFlags& flags, const Options& options) {
     std::optional<WallTime> since;
     if (flags.since) {
-        const auto moment = moment_of(*flags.since, options.clock.wall());
-        if (!moment) return fail(moment.error());
-        since = *moment;
+        since = parse_moment(*flags.since, options.clock.wall());
+        if (!since)
+            return fail(ErrorCode::usage, "--since: \"" + *flags.since + "\" is neither a duration nor a time",
+                        "write 2h, 2026-11-26T17:01:00Z or '2026-11-26 19:01+02'; the default time zone is UTC");
     }
     if (flags.forms() > 1)
         return fail(ErrorCode::usage, "--explain, --story and --export contradict each other", "give one of them");

@@ -1,22 +1,18 @@
 #include "saved.hpp"
 
-#include <cerrno>
-#include <cstring>
+#include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <iostream>
-#include <sstream>
 
 #include "agent/journal_writer.hpp"
+#include "config/encoding.hpp"
+#include "input.hpp"
 
 namespace pgcm::cmd {
 namespace {
 
-Error unreadable(const std::string& path) {
-    return {ErrorCode::usage, "could not read " + path + ": " + std::strerror(errno),
-            errno == EACCES ? "run it as the agent's user, e.g. sudo -u postgres pgcm history"
-                            : "give a file, or - for standard input"};
-}
+constexpr std::size_t max_view_bytes = std::size_t{16} * 1024 * 1024;
+constexpr std::size_t max_foreign_lines = 10'000;
 
 Policy policy_of(const View& view) {
     Policy policy;
@@ -32,7 +28,7 @@ Policy policy_of(const View& view) {
 
 Error in_file(const std::string& path, Error error) {
     if (error.hint.empty()) error.hint = "make one with pgcm probe, or take the journal of an agent's state directory";
-    error.what = (path == "-" ? "standard input" : path) + ": " + error.what;
+    error.what = input_name(path) + ": " + error.what;
     return error;
 }
 
@@ -41,28 +37,51 @@ bool is_of_a_journal(std::string_view schema) {
            schema == output::bundle_schema;
 }
 
-// Its first line may be damaged.
-bool is_journal(const std::string& text) {
-    std::istringstream lines(text);
-    for (std::string line; std::getline(lines, line);)
-        if (is_of_a_journal(output::schema_of(line))) return true;
-    return false;
+// Also if the line is damaged, or was reformatted.
+bool is_journal_line(std::string_view line) {
+    return is_of_a_journal(output::schema_of(line)) ||
+           (line.starts_with('{') && line.find(output::record_schema) != std::string_view::npos);
+}
+
+Result<Saved> saved_view(const std::string& path, const std::vector<std::string>& lines, const Options& options) {
+    std::string text;
+    for (const auto& line : lines) {
+        text += line;
+        if (text.size() > max_view_bytes)
+            return fail(in_file(path, {ErrorCode::usage, "the view is larger than the limit of 16MB", {}}));
+    }
+    const auto view = output::read_view(text);
+    if (!view) return fail(in_file(path, view.error()));
+    const auto config = options.configuration();
+    // Without any configuration the view must do; a wrong one is told.
+    if (!config && options.config_file) return fail(config.error());
+    auto policy = config && config->policy.cluster == view->cluster ? config->policy : policy_of(*view);
+    return Saved{false, {{*view, {}, std::move(policy), 0, {}, {}}}, {}};
 }
 
 }  // namespace
 
-Result<void> each_line(const std::string& path, const TakeLine& take) {
-    std::ifstream file;
-    std::error_code ignored;
-    if (path != "-") {
-        if (std::filesystem::is_directory(path, ignored))
-            return fail(ErrorCode::usage, "could not read " + path + ": it is a directory", "give the journal in it");
-        file.open(path, std::ios::binary);
-        if (!file) return fail(unreadable(path));
+Result<void> each_line(const std::vector<std::string>& paths, const TakeLine& take) {
+    bool is_journal = false;
+    std::size_t foreign_lines = 0;
+    const auto not_a_journal = [](const std::string& path, const std::string& cause) {
+        return fail(ErrorCode::usage, input_name(path) + " is not a pgcm journal: " + cause,
+                    "specify journal.ndjson of a state directory, or a file from pgcm history --export FILE");
+    };
+    for (const auto& path : paths) {
+        auto read = read_lines(path, [&](std::string_view line, bool whole) -> Result<void> {
+            line = config::trim_spaces(line);
+            if (is_journal_line(line))
+                is_journal = true;
+            else if (!line.empty() && ++foreign_lines > max_foreign_lines)
+                return not_a_journal(
+                    path, "it has more than the limit of " + std::to_string(max_foreign_lines) + " invalid lines");
+            take(line, whole);
+            return {};
+        });
+        if (!read) return read;
     }
-    std::istream& input = path == "-" ? std::cin : file;
-    for (std::string line; std::getline(input, line);) take(line, !input.eof());
-    if (input.bad()) return fail(unreadable(path));
+    if (!is_journal && foreign_lines > 0) return not_a_journal(paths.back(), "no line is a journal entry");
     return {};
 }
 
@@ -83,7 +102,7 @@ Result<std::vector<std::string>> journal_files(const std::string& state_dir) {
 }
 
 RecordReader::RecordReader(const std::string& path, const Options& options)
-    : path_(path == "-" ? "standard input" : path), quiet_(options.quiet) {}
+    : path_(input_name(path)), quiet_(options.quiet) {}
 
 std::optional<output::JournalRecord> RecordReader::take(std::string_view line) {
     ++line_;
@@ -102,24 +121,25 @@ std::optional<output::JournalRecord> RecordReader::take(std::string_view line) {
 }
 
 Result<Saved> read_saved(const std::string& path, const Options& options) {
-    const auto text = read_input(path);
-    if (!text) return fail(text.error());
-    if (is_journal(*text)) {
-        Saved saved{true, {}};
-        RecordReader reader(path, options);
-        std::istringstream lines(*text);
-        for (std::string line; std::getline(lines, line);)
-            if (auto record = reader.take(line)) saved.records.push_back(std::move(*record));
-        if (saved.records.empty()) return fail(in_file(path, {ErrorCode::usage, "there is no decision in it", {}}));
-        return saved;
+    std::vector<std::string> lines;
+    const auto read = read_lines(path, [&](std::string_view line, bool whole) {
+        lines.push_back(std::string{line} + (whole ? "\n" : ""));
+        return Result<void>{};
+    });
+    if (!read) return fail(read.error());
+    if (std::ranges::none_of(lines, is_journal_line)) return saved_view(path, lines, options);
+
+    Saved saved{true, {}, {}};
+    RecordReader reader(path, options);
+    for (const auto& text : lines) {
+        const auto line = config::trim_spaces(text);
+        auto record = reader.take(line);
+        if (!record) continue;
+        saved.records.push_back(std::move(*record));
+        saved.lines.emplace_back(line);
     }
-    const auto view = output::read_view(*text);
-    if (!view) return fail(in_file(path, view.error()));
-    const auto config = options.configuration();
-    // Without any configuration the view must do; a wrong one is told.
-    if (!config && options.config_file) return fail(config.error());
-    auto policy = config && config->policy.cluster == view->cluster ? config->policy : policy_of(*view);
-    return Saved{false, {{*view, {}, std::move(policy), 0, {}, {}}}};
+    if (saved.records.empty()) return fail(in_file(path, {ErrorCode::usage, "there is no decision in it", {}}));
+    return saved;
 }
 
 }  // namespace pgcm::cmd

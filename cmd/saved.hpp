@@ -9,8 +9,8 @@ namespace pgcm::cmd {
 // `whole`: false for a last line that has no end; it may still be written.
 using TakeLine = std::function<void(std::string_view line, bool whole)>;
 
-// The lines of a file, which may be large. Error: usage, naming it.
-Result<void> each_line(const std::string& path, const TakeLine& take);
+// The lines of the parts of a journal. Error: usage, naming the file, also if it is not a journal.
+Result<void> each_line(const std::vector<std::string>& paths, const TakeLine& take);
 
 // The journal of a state directory, oldest part first. Error: usage, where there is none.
 Result<std::vector<std::string>> journal_files(const std::string& state_dir);
@@ -35,6 +35,7 @@ class RecordReader {
 struct Saved {
     bool journal = false;
     std::vector<output::JournalRecord> records;  // at least one
+    std::vector<std::string> lines;              // of a journal: the text of each record
 };
 // Error: usage, naming the file and what is wrong with it.
 Result<Saved> read_saved(const std::string& path, const Options& options);

@@ -4,18 +4,41 @@
 
 #include <charconv>
 #include <cmath>
-#include <stdexcept>
 
 namespace pgcm::output {
 namespace {
 
 constexpr std::size_t max_depth = 64;
+constexpr std::size_t max_keys = 1000;  // of one object; ordered_json searches them one by one
+constexpr std::size_t max_values = 100'000;
 constexpr nanoseconds longest = std::chrono::hours{24 * 366 * 100};
 constexpr double ns_per_ms = 1e6;
 
-struct TooDeep : std::runtime_error {
-    using std::runtime_error::runtime_error;
-};
+// A separate pass, because the parser takes quadratic time when it is given a callback.
+Result<void> check_limits(std::string_view text) {
+    std::vector<std::size_t> keys;  // of each open object or array
+    std::size_t values = 0;
+    bool in_string = false;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        const char c = text[at];
+        if (c == '"') in_string = !in_string;
+        if (c == '\\') ++at;
+        if (in_string) continue;
+
+        const bool opens = c == '[' || c == '{';
+        if (opens) keys.push_back(0);
+        if (keys.empty()) continue;
+        if (keys.size() > max_depth)
+            return fail(ErrorCode::usage, fmt::format("the document is nested deeper than {} levels", max_depth));
+        if (opens || c == ',') ++values;
+        if (values > max_values)
+            return fail(ErrorCode::usage, fmt::format("the document has more than the limit of {} values", max_values));
+        if (c == ':' && ++keys.back() > max_keys)
+            return fail(ErrorCode::usage, fmt::format("an object has more than the limit of {} keys", max_keys));
+        if (c == ']' || c == '}') keys.pop_back();
+    }
+    return {};
+}
 
 std::string line_and_column(std::string_view text, std::size_t byte) {
     const auto before = text.substr(0, byte == 0 ? 0 : byte - 1);
@@ -199,14 +222,9 @@ void JsonFields::read(const Json& from, BootTime& out) const {
 Result<Json> parse_json(std::string_view text) {
     if (text.find_first_not_of(" \t\r\n") == std::string_view::npos)
         return fail(ErrorCode::usage, "the document is empty");
-    const auto shallow = [](std::size_t depth, Json::parse_event_t, Json&) {
-        if (depth > max_depth) throw TooDeep{"too deep"};
-        return true;
-    };
+    if (const auto within = check_limits(text); !within) return fail(within.error());
     try {
-        return Json::parse(text.begin(), text.end(), shallow);
-    } catch (const TooDeep&) {
-        return fail(ErrorCode::usage, fmt::format("the document is nested deeper than {} levels", max_depth));
+        return Json::parse(text.begin(), text.end());
     } catch (const Json::parse_error& error) {
         const auto where = line_and_column(text, error.byte);
         if (error.byte > text.size())

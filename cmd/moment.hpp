@@ -1,0 +1,14 @@
+#pragma once
+// A point in time on the command line.
+#include <optional>
+#include <string_view>
+
+#include "model/time.hpp"
+
+namespace pgcm::cmd {
+
+// A duration before `now` ("2h", "2 hours ago"), or a date with optional time and zone, as pgcm, psql and
+// `date --iso-8601` print them. Without a zone it is UTC.
+std::optional<WallTime> parse_moment(std::string_view text, WallTime now);
+
+}  // namespace pgcm::cmd
