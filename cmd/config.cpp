@@ -77,16 +77,17 @@ Result<int> init(const std::string& conninfo, const Options& options) {
 }  // namespace
 
 Command add_config(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("config", "Check, show, import or begin the configuration");
-    auto* checks = command->add_subcommand("check", "Find what would make the next failover fail, and tell what to do");
+    auto* command = app.add_subcommand("config", "Check, show, import or generate the configuration");
+    auto* checks = command->add_subcommand("check", "Report what would make the next failover fail, with fixes");
     auto* shows = command->add_subcommand("show", "Print the effective configuration, secrets masked");
     auto* imports = command->add_subcommand("import", "Print a pgClusterMonitor config.ini as TOML");
     auto* inits = command->add_subcommand("init", "Print a configuration for the cluster that already runs");
     for (auto* part : {checks, shows, imports, inits}) part->fallthrough();
     auto offline = std::make_shared<bool>(false);
-    checks->add_flag("--offline", *offline, "Only the file and this host: no server is asked");
+    checks->add_flag("--offline", *offline, "Check only the file and this host; connect to no server");
     auto conninfo = std::make_shared<std::string>();
-    inits->add_option("CONNINFO", *conninfo, "How to reach the local server; libpq's defaults hold")->type_name("");
+    inits->add_option("CONNINFO", *conninfo, "Connection string of the local server; libpq's defaults apply")
+        ->type_name("");
     auto path = std::make_shared<std::string>();
     imports->add_option("FILE", *path, "The config.ini; - is standard input")->required()->type_name("");
     return {command, [=, &options]() -> Result<int> {
@@ -94,7 +95,7 @@ Command add_config(CLI::App& app, Options& options) {
                 if (shows->parsed()) return show(options);
                 if (imports->parsed()) return import(*path, options);
                 if (inits->parsed()) return init(*conninfo, options);
-                return fail(ErrorCode::usage, "pgcm config needs to know what to do",
+                return fail(ErrorCode::usage, "pgcm config requires a subcommand",
                             "pgcm config check, pgcm config show, pgcm config import FILE, or pgcm config init");
             }};
 }

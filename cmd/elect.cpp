@@ -35,7 +35,7 @@ Result<int> replay(const std::string& path, const Options& options) {
     });
     if (!read) return fail(read.error());
     if (turns.empty())
-        return fail(ErrorCode::usage, path + ": there is no decision in it",
+        return fail(ErrorCode::usage, path + ": it contains no decision record",
                     "take a journal, or make a bundle with pgcm history --export FILE");
     return show(turns, options);
 }
@@ -68,12 +68,12 @@ Result<int> run(const std::optional<std::string>& path, const std::optional<std:
 }  // namespace
 
 Command add_elect(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("elect", "Say who should be primary and, node by node, why or why not");
+    auto* command = app.add_subcommand("elect", "Show which node should be primary, with the reasons for each node");
     auto path = std::make_shared<std::optional<std::string>>();
-    command->add_option("--view", *path, "Decide on a saved view, or decide a journal again; - is standard input")
+    command->add_option("--view", *path, "Evaluate a saved view, or replay a journal; - is standard input")
         ->type_name("FILE");
     auto journal = std::make_shared<std::optional<std::string>>();
-    command->add_option("--replay", *journal, "Decide a journal or bundle again; - is standard input")
+    command->add_option("--replay", *journal, "Replay the decisions of a journal or export; - is standard input")
         ->type_name("FILE");
     return {command, [path, journal, &options] { return run(*path, *journal, options); }};
 }

@@ -179,12 +179,12 @@ Result<int> run(const HistoryFlags& flags, const Options& options) {
 }  // namespace
 
 Command add_history(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("history", "Tell what happened here: what was seen, decided and done");
+    auto* command = app.add_subcommand("history", "Show this node's journal: observations, decisions and actions");
     auto flags = std::make_shared<HistoryFlags>();
-    command->add_option("--since", flags->since, "Only from then on: 2h, or 2026-11-26T17:01:00Z")->type_name("WHEN");
+    command->add_option("--since", flags->since, "Only entries since: 2h, or 2026-11-26T17:01:00Z")->type_name("WHEN");
     command->add_option("--explain", flags->explain, "One decision in full, by its number")->type_name("N");
     command->add_option("--story", flags->story, "One decision as a story for pgcm's tests")->type_name("N");
-    command->add_option("--export", flags->bundle, "Write all of it into a file, for a replay; - is standard output")
+    command->add_option("--export", flags->bundle, "Export the journal to a file, for a replay; - is standard output")
         ->type_name("FILE");
     command->add_option("--journal", flags->journal, "Read this journal or bundle; - is standard input")
         ->type_name("FILE");

@@ -115,7 +115,7 @@ std::optional<output::JournalRecord> RecordReader::take(std::string_view line) {
     constexpr int enough = 3;
     if (!quiet_ && ++damaged_ <= enough)
         std::cerr << "pgcm: warning: line " << line_ << " of " << path_
-                  << " is left out, for it is damaged: " << record.error().what
+                  << " is damaged and was skipped: " << record.error().what
                   << (damaged_ < enough ? "\n" : "; further damaged lines are not reported\n");
     return {};
 }
@@ -138,7 +138,7 @@ Result<Saved> read_saved(const std::string& path, const Options& options) {
         saved.records.push_back(std::move(*record));
         saved.lines.emplace_back(line);
     }
-    if (saved.records.empty()) return fail(in_file(path, {ErrorCode::usage, "there is no decision in it", {}}));
+    if (saved.records.empty()) return fail(in_file(path, {ErrorCode::usage, "it contains no decision record", {}}));
     return saved;
 }
 

@@ -47,7 +47,7 @@ class Runner {
                  {{"cluster", config_.cluster},
                   {"node", config_.local ? config_.local->str() : ""},
                   {"file", config_.path}});
-        note(options_.dry_run ? "begins, and acts on nothing (--dry-run)" : "begins");
+        note(options_.dry_run ? "begins in dry-run mode" : "begins");
         int code = 0;
         do {
             reload_ = false;
@@ -55,7 +55,7 @@ class Runner {
             code = run_agent(remembered);
             if (!reload_ || ending_ || options_.once) continue;
             if (const auto served = serve(http); !served)
-                log_.say(Level::error, "serve", "HTTP stays as it was: " + served.error().what,
+                log_.say(Level::error, "serve", "kept the old HTTP settings: " + served.error().what,
                          {{"hint", served.error().hint}});
         } while (reload_ && !ending_);
         tell_stopping();
@@ -210,7 +210,7 @@ class Runner {
         const Facts edition{{"members", to_string(members.edition)}};
         if (!options_.acts) told_members_ = members;
         if (!options_.acts || members.has(*config_.local)) {
-            log_.say(Level::info, "members", "the cluster has a new list of members", edition);
+            log_.say(Level::info, "members", "the cluster membership has changed", edition);
             return reread(agent);
         }
         log_.say(Level::warning, "members",

@@ -28,15 +28,15 @@ void check_members(const Config& config, Findings& out) {
         for (const auto& address : node.conninfo.addresses())
             if (config.nodes.size() > 1 && std::find(own.begin(), own.end(), address.host) != own.end())
                 add(out, Severity::warning, FindingCode::node_address, "node.conninfo",
-                    fmt::format("{} is looked for at {}, where every host finds itself", in_quotes(node.name.str()),
-                                address.host),
-                    "put its name in the network into conninfo, and the local address into local_conninfo");
+                    fmt::format("{} has the loopback address {}, which other hosts cannot reach",
+                                in_quotes(node.name.str()), address.host),
+                    "put its network host name into conninfo, and the local address into local_conninfo");
     if (config.policy.quorum == Quorum::majority && config.policy.voters() == 2)
         add(out, Severity::warning, FindingCode::voters_few, "failover.quorum",
             "the majority of 2 voters is 2: when one is lost, there is no failover", "add a [[witness]]");
     if (!config.local)
         add(out, Severity::notice, FindingCode::not_a_node, "cluster.local",
-            "this host is no node: it can look, but not act", "set cluster.local or $PGCM_NODE, if it is one");
+            "this host is not a cluster node, so it can only monitor", "set cluster.local or $PGCM_NODE, if it is one");
 }
 
 void check_run_as(const ServerSettings& server, Findings& out) {
@@ -78,11 +78,12 @@ void check_data_dir(const ServerSettings& server, Findings& out) {
     };
     const auto& path = server.data_dir;
     if (path.empty())
-        return say(Severity::critical, "is not set", "set it to the data directory, as SHOW data_directory tells it");
+        return say(Severity::critical, "is not set",
+                   "set it to the data directory, as reported by SHOW data_directory");
     const auto facts = facts_of(path);
     if (!facts)
         return say(Severity::critical, fmt::format("{}: {}", in_quotes(path), facts.error().message()),
-                   "correct it, or run the check as a user who may look there");
+                   "correct it, or run the check as a user who has access to it");
     if (facts->kind != FileKind::directory)
         return say(Severity::critical, in_quotes(path) + " is not a directory", "correct it");
     if (const auto error = refusal(path, to_read | to_run); error)
@@ -90,12 +91,11 @@ void check_data_dir(const ServerSettings& server, Findings& out) {
                    "run pgcm as its owner, or as root with postgres.run_as");
     if (const auto error = refusal(path + "/PG_VERSION", to_read); error)
         say(Severity::warning, fmt::format("{} holds no PG_VERSION: {}", in_quotes(path), error.message()),
-            "make the server with initdb or pg_basebackup");
+            "create the data directory with initdb or pg_basebackup");
     // checkDataDir() in miscinit.c refuses to start a server otherwise.
     const auto [user, group, mode] = facts->ownership;
     if ((mode & 027U) != 0)
-        say(Severity::warning,
-            fmt::format("{} has the mode {:04o}, with which no server starts", in_quotes(path), mode),
+        say(Severity::warning, fmt::format("{} has the mode {:04o}, which PostgreSQL rejects", in_quotes(path), mode),
             "chmod 0700 or 0750");
     const auto owner = user_number(server.run_as);
     if (owner && *owner != user && (*owner != 0 || !server.run_as.empty()))
@@ -128,7 +128,7 @@ void check_watchdog(const Config& config, Findings& out) {
     else if (const auto error = refusal(path, to_write); error)
         add(out, Severity::critical, FindingCode::watchdog, "lease.watchdog",
             fmt::format("{} cannot be opened: {}", in_quotes(path), error.message()),
-            "give it to the user who runs pgcm");
+            "chown it to the user who runs pgcm");
 }
 
 void check_state_dir(const std::string& path, Findings& out) {
@@ -143,7 +143,7 @@ void check_state_dir(const std::string& path, Findings& out) {
     else if (const auto error = refusal(path, to_read | to_write | to_run); error)
         add(out, Severity::critical, FindingCode::state_directory, "state.dir",
             fmt::format("{} cannot be written: {}", in_quotes(path), error.message()),
-            "give it to the user who runs pgcm");
+            "chown it to the user who runs pgcm");
 }
 
 }  // namespace

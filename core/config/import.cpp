@@ -132,12 +132,13 @@ void Importer::read_nodes() {
             return wrong(entry.line, name.error().what, name.error().hint);
         const auto conninfo = Conninfo::parse(entry.value);
         // libpq's message may repeat a part of the password.
-        if (!conninfo) return wrong(entry.line, "libpq does not take this connection string", conninfo.error().hint);
+        if (!conninfo) return wrong(entry.line, "invalid connection string", conninfo.error().hint);
         if (const auto separated = check_separators(*conninfo); !separated)
             return wrong(entry.line, separated.error().what, separated.error().hint);
         holds_password = holds_password || conninfo->get("password") || conninfo->get("sslpassword");
     }
-    if (holds_password) tell_above("it holds passwords: let nobody else read the file (chmod 0640), or use a passfile");
+    if (holds_password)
+        tell_above("the result contains passwords: restrict access to the file (chmod 0640), or use a passfile");
     for (const auto& entry : cluster_.entries)
         nodes_.emplace_back(entry.key, adapted(*Conninfo::parse(entry.value), entry.key));
     if (std::any_of(nodes_.begin(), nodes_.end(), [&](const auto& node) {
@@ -200,7 +201,7 @@ void Importer::postgres() {
     if (is_absolute(data_dir))
         line("data_dir", toml_readable(data_dir));
     else
-        tell("pg_data_path is no absolute path: set postgres.data_dir");
+        tell("pg_data_path is not an absolute path: set postgres.data_dir");
 
     const auto start = value("cmd_start_db");
     const auto bin_dir = program_directory(start.empty() ? value("cmd_promote_standby_to_master") : start);
@@ -223,7 +224,7 @@ std::string Importer::slot_pattern() {
         return "";
     }
     if (name.find_first_not_of(allowed) != std::string::npos) {
-        tell(fmt::format("{} cannot be a slot's name: pgcm's own pattern is used", toml_string(name)));
+        tell(fmt::format("{} is not a valid replication slot name: pgcm's own pattern is used", toml_string(name)));
         return "pgcm_{node}";
     }
     if (const auto at = local_ != nullptr ? find_word(name, local_->key) : std::string::npos; at != std::string::npos)
@@ -247,7 +248,7 @@ void Importer::timing() {
         if (const auto* entry = given(theirs))
             line(ours, fmt::format("\"{}s\"", number(*entry, scan_period ? 1 : 0, scan_period ? 3600 : 86400)));
         else
-            tell(fmt::format("{} is not given: pgcm's default stands for timing.{}", theirs, ours));
+            tell(fmt::format("{} is not given: the default is used for timing.{}", theirs, ours));
     }
 }
 
@@ -305,8 +306,7 @@ void Importer::unknown() {
     for (const auto& entry : main_.entries) {
         if (asked_for_.contains(&entry)) continue;
         out_ += "\n";
-        tell(fmt::format("{} (line {}) is no key that pgcm knows; it is not carried over", toml_string(entry.key),
-                         entry.line));
+        tell(fmt::format("{} (line {}) is an unknown key; it is not carried over", toml_string(entry.key), entry.line));
         comment(entry.key, entry.value);
     }
 }
@@ -328,7 +328,7 @@ Result<Imported> Importer::run() {
     if (error_) return fail(*error_);
     Imported imported{head_ + out_, std::move(warnings_)};
     if (const auto loaded = parse(imported.toml, "the result"); !loaded)
-        imported.warnings.push_back("it does not load yet: " + loaded.error().what);
+        imported.warnings.push_back("the result must be edited: " + loaded.error().what);
     return imported;
 }
 

@@ -299,7 +299,7 @@ CarriedCommand carry_command(std::string_view seed) {
     }
     if (cut && !elsewhere)
         out.notes.push_back(
-            "the part that lays standby.signal and appends primary_conninfo is left out, pgcm does it itself");
+            "the part that creates standby.signal and appends primary_conninfo is left out, pgcm does it itself");
     if (text.find("echo ") != npos && std::ranges::count(*requoted, '\'') < std::ranges::count(text, '\''))
         out.notes.emplace_back(
             "single quotes around a placeholder were removed; restore them if cmd.exe must echo them");

@@ -78,7 +78,7 @@ Result<std::vector<IniSection>> read_lines(std::string_view text, std::string_vi
             continue;
         }
         if (sections.empty())
-            return wrong(path, number, "stands before the first section",
+            return wrong(path, number, "key outside of a section",
                          "begin with [cluster] and [main], as config.ini does");
         if (auto added = add_entry(sections.back(), line, number, path); !added) return fail(added.error());
         value = &sections.back().entries.back().value;
@@ -107,12 +107,12 @@ std::string interpolated(const IniSection& section, std::string_view raw, int de
             const auto name = rest.substr(1, close - 1);
             const auto* other = section.find(name);
             if (other == nullptr)
-                error = fmt::format("%({})s refers to a key that there is not", name);
+                error = fmt::format("%({})s refers to an undefined key", name);
             else
                 out += interpolated(section, other->value, depth + 1, references, error);
             i += close + 2;
         } else {
-            error = "a single % stands in the value";
+            error = "the value has an unescaped %";
         }
     }
     return out;

@@ -74,7 +74,7 @@ void name_gaps(Found& found) {
         const auto& name = node.name.empty() ? std::string("a node without a name of its own") : node.name;
         if (node.name.empty()) found.gaps.push_back("the name of a node");
         if (node.host.empty()) found.gaps.push_back("the host of " + name);
-        if (node.port.empty()) found.gaps.push_back("the port of " + name + ": a standby does not tell its primary");
+        if (node.port.empty()) found.gaps.push_back("the port of " + name + ": pg_stat_replication does not show it");
     }
 }
 
@@ -191,7 +191,7 @@ asio::awaitable<void> Finder::find_primary(Session& session) {
     if (opened) {
         node.proven = true;
     } else {
-        found_.gaps.push_back("the other standbys: the primary did not let us in (" + opened.error().message + ")");
+        found_.gaps.push_back("the other standbys: could not connect to the primary (" + opened.error().message + ")");
     }
     if (node.host.find('/') == std::string::npos) node.name = node_name_of(name_of_address(node.host));
     found_.nodes.push_back(node);
@@ -203,8 +203,10 @@ asio::awaitable<Result<Found>> Finder::run(std::string hostname) {
     local_.set_default("dbname", "postgres").set_default("application_name", "pgcm config init");
     const auto opened = co_await session.connect(local_, timeout_);
     if (!opened) {
-        auto error = to_error(opened.error(), "the local server does not let us in");
-        error.hint = "run it as the server's user, or say how: pgcm config init 'host=/run/postgresql user=postgres'";
+        auto error = to_error(opened.error(), "could not connect to the local server");
+        error.hint =
+            "run it as the server's user, or give a connection string: pgcm config init 'host=/run/postgresql "
+            "user=postgres'";
         co_return fail(std::move(error));
     }
     found_.version = session.server_version();
@@ -233,7 +235,7 @@ asio::awaitable<Result<Found>> Finder::run(std::string hostname) {
     // cluster_name is that of the one server, where it is set at all.
     found_.cluster = "main";
     if (found_.nodes.size() < 2) {
-        found_.gaps.push_back("the other nodes: nobody streams from the local server");
+        found_.gaps.push_back("the other nodes: no standby streams from the local server");
         found_.nodes.push_back({{}, {}, {}, "Another node", false, false});
     }
     name_gaps(found_);

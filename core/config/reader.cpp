@@ -127,10 +127,9 @@ void Reader::File::check_section(const toml::key& key, const toml::node& value) 
     if (error) return;
     const auto name = key.str();
     if (name == "refused_until_edited")
-        return fail(
-            key.source(), name, "this is the example that was installed, and it is refused as long as this line stands",
-            "put your servers in and take the line out; on a server's host, `sudo -u postgres pgcm config init` "
-            "prints a file for the cluster that runs");
+        return fail(key.source(), name, "the installed example must be edited before use",
+                    "add your servers and remove this line; on a database host, `sudo -u postgres pgcm config init` "
+                    "prints a configuration for the running cluster");
     const auto* known = known_section(name);
     if (known == nullptr)
         return fail(key.source(), shown(name),
@@ -222,12 +221,12 @@ void Reader::refuse(std::string_view key, std::string_view what, std::string hin
 }
 
 void Reader::refuse_choice(std::string_view key, std::string_view found, const std::vector<std::string_view>& choices) {
-    refuse(key, fmt::format("{} is none of {}", toml_string(found), fmt::join(choices, ", ")));
+    refuse(key, fmt::format("{} is not one of {}", toml_string(found), fmt::join(choices, ", ")));
 }
 
 void Reader::refuse_secret(std::string_view key, std::string_view noun) {
     if (others_may_read_)
-        refuse(key, fmt::format("holds {}, and everybody may read the file", noun),
+        refuse(key, fmt::format("holds {}, and the file is world-readable", noun),
                noun == "a password" ? "chmod 0640 the file, or put the password into a passfile (passfile=... here)"
                                     : "chmod 0640 the file");
 }
@@ -235,8 +234,9 @@ void Reader::refuse_secret(std::string_view key, std::string_view noun) {
 // No setting, no argument and no file name of the system can hold a NUL.
 bool Reader::is_plain(std::string_view key, std::string_view text) {
     if (text.find(edit_me) != std::string_view::npos)
-        refuse(key, fmt::format("{} stands for what pgcm config init could not find", edit_me), "put in what it is");
-    if (text.find('\0') != std::string_view::npos) refuse(key, "holds a NUL character");
+        refuse(key, fmt::format("{} marks a value that pgcm config init could not detect", edit_me),
+               "replace it with the correct value");
+    if (text.find('\0') != std::string_view::npos) refuse(key, "contains a NUL character");
     return !file_->error;
 }
 
@@ -269,7 +269,7 @@ void Reader::number(std::string_view key, int& out, int least, int most) {
     const auto* number = find<std::int64_t>(key, "an integer");
     if (number == nullptr) return;
     if (*number < least || *number > most)
-        return refuse(key, fmt::format("{} is not within {} and {}", *number, least, most));
+        return refuse(key, fmt::format("{} is not between {} and {}", *number, least, most));
     out = static_cast<int>(*number);
 }
 
@@ -283,7 +283,7 @@ void Reader::duration(std::string_view key, milliseconds& out, milliseconds leas
     const auto parsed = parse_duration(*text);
     if (!parsed) return refuse(key, parsed.error().what, parsed.error().hint);
     if (*parsed < least || *parsed > most)
-        return refuse(key, fmt::format("{} is not within {} and {}", print_duration(*parsed), print_duration(least),
+        return refuse(key, fmt::format("{} is not between {} and {}", print_duration(*parsed), print_duration(least),
                                        print_duration(most)));
     out = *parsed;
 }
@@ -339,7 +339,7 @@ void Reader::command(std::string_view key, Command& out) {
     words.push_back(command.shell);
     for (const auto& word : words)
         if (const auto wrong = wrong_placeholder(word))
-            return refuse(key, fmt::format("{} is no placeholder", *wrong),
+            return refuse(key, fmt::format("{} is not a valid placeholder", *wrong),
                           fmt::format("the placeholders are {{{}}}", fmt::join(placeholders, "}, {")));
     if (placeholder_in_backquotes(command.shell)) {
         const bool posix_shell = is_absolute("/");

@@ -42,7 +42,7 @@ std::string wrong_ports(const Conninfo& conninfo) {
     const auto ports = postgres::split(*given, ',');
     for (const auto& port : ports)
         if (!port.empty() && !postgres::parse_port(port))  // an empty one in a list means the default port
-            return fmt::format("port {} is not within 1 and 65535", toml_string(port));
+            return fmt::format("port {} is not between 1 and 65535", toml_string(port));
     const auto hosts =
         postgres::split(conninfo.get("host").value_or(conninfo.get("hostaddr").value_or("")), ',').size();
     if (ports.size() == 1 || ports.size() == hosts) return {};
@@ -59,7 +59,7 @@ void validate_conninfo(Reader& reader, const std::string& label, const Conninfo&
 
 void validate_voter(Reader& reader, const std::vector<Voter>& voters, const Voter& voter) {
     const auto name = voter.section + ".name", conninfo = voter.section + ".conninfo";
-    const char* own_name = "each one needs a name of its own";
+    const char* own_name = "each node and witness needs a unique name";
     if (!reader.given(name, voter.index)) reader.fail(name, "is missing", own_name, voter.index);
     for (const auto& other : voters) {
         if (&other == &voter) break;
@@ -68,11 +68,11 @@ void validate_voter(Reader& reader, const std::vector<Voter>& voters, const Vote
                         own_name, voter.index);
     }
     if (!reader.given(conninfo, voter.index))
-        reader.fail(conninfo, "is missing", "write how the server is reached: \"host=... port=... user=...\"",
-                    voter.index);
+        reader.fail(conninfo, "is missing", "add a connection string: \"host=... port=... user=...\"", voter.index);
     validate_conninfo(reader, conninfo, voter.conninfo, voter.index);
     if (!voter.conninfo.get("host") && !voter.conninfo.get("hostaddr") && !voter.conninfo.get("service"))
-        reader.fail(conninfo, "names no host", "the other hosts must find the server: add host=...", voter.index);
+        reader.fail(conninfo, "names no host", "add host=... with an address that the other nodes can reach",
+                    voter.index);
 }
 
 // As pg_strcasecmp, by which the server compares application_name with synchronous_standby_names
@@ -174,8 +174,7 @@ void validate_members(Reader& reader, Config& config, const HostIdentity& around
                     [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7F; }))
         reader.fail("cluster.name", "holds a control character");
     if (config.dbname.empty()) reader.fail("cluster.dbname", "is empty");
-    if (config.nodes.empty())
-        reader.fail("node", "there is none", "describe each server of the cluster in a [[node]] of its own");
+    if (config.nodes.empty()) reader.fail("node", "there is none", "add a [[node]] section for each server");
     const auto voters = voters_of(config);
     for (const auto& voter : voters) validate_voter(reader, voters, voter);
     for (std::size_t i = 0; i < config.nodes.size(); ++i) {
@@ -199,7 +198,7 @@ void validate_sync(Reader& reader, Config& config) {
     if (!reader.given("sync.count") && named && policy.sync_strict) policy.sync_count = std::max((standbys + 1) / 2, 1);
     // The default of 1 may stand in a cluster of one node, where no mode uses it.
     if (policy.sync_count > (named ? standbys : std::max(standbys, 1)))
-        reader.fail("sync.count", fmt::format("{} is more than the standbys there are ({} nodes - 1 primary = {})",
+        reader.fail("sync.count", fmt::format("{} exceeds the number of standbys ({} nodes - 1 primary = {})",
                                               policy.sync_count, config.leaders(), standbys));
     if (!policy.sync_elsewhere || policy.sync_mode == SyncMode::off) return;
     for (const auto& primary : config.nodes) {
@@ -211,7 +210,7 @@ void validate_sync(Reader& reader, Config& config) {
                     fmt::format("while {} is primary, {} synchronous standbys are in other sites, and commits wait "
                                 "for {}",
                                 toml_string(primary.name.str()), elsewhere, policy.synchronous_standbys()),
-                    "say where each [[node]] stands: site = \"a\"");
+                    "set the site of each [[node]]: site = \"a\"");
     }
 }
 
@@ -246,11 +245,12 @@ void validate_locks(Reader& reader, const Config& config) {
     const auto dbname = [&](const Voter& voter) { return voter.conninfo.get("dbname").value_or(config.dbname); };
     for (const auto& voter : voters)
         if (dbname(voter) != dbname(voters.front()))
-            reader.fail(voter.section + ".conninfo",
-                        fmt::format("the database is {} here and {} on the first node; a majority of locks needs one "
-                                    "database of one name",
-                                    toml_string(dbname(voter)), toml_string(dbname(voters.front()))),
-                        "leave dbname out of the connection strings and set cluster.dbname", voter.index);
+            reader.fail(
+                voter.section + ".conninfo",
+                fmt::format(
+                    "the database is {} here and {} on the first node; all voters must use the same database name",
+                    toml_string(dbname(voter)), toml_string(dbname(voters.front()))),
+                "leave dbname out of the connection strings and set cluster.dbname", voter.index);
     for (std::size_t i = 0; i < config.nodes.size(); ++i)
         for (std::size_t j = 0; j < i; ++j) {
             const auto &one = config.nodes[j].name, &other = config.nodes[i].name;
@@ -270,13 +270,13 @@ void validate_postgres(Reader& reader, const ServerSettings& server) {
     if (user.starts_with('-') || std::any_of(user.begin(), user.end(), [](char c) {
             return static_cast<unsigned char>(c) <= 0x20 || c == '/' || c == ':' || c == 0x7F;
         }))
-        reader.fail("postgres.run_as", toml_string(user) + " is not a user's name");
+        reader.fail("postgres.run_as", toml_string(user) + " is not a valid user name");
 
     // The primary's host and port are added to it.
     const auto replication = Conninfo::parse(server.replication_conninfo).value_or(Conninfo{});
     for (const auto* keyword : {"host", "hostaddr", "port", "application_name"})
         if (replication.get(keyword))
-            reader.fail("postgres.replication_conninfo", fmt::format("{} does not belong here", keyword),
+            reader.fail("postgres.replication_conninfo", fmt::format("{} is not allowed here", keyword),
                         "host and port are the primary's, application_name is the node's name");
 
     // slot_name() would silently replace what a slot's name may not hold; in the pattern it is a mistake.
@@ -284,7 +284,7 @@ void validate_postgres(Reader& reader, const ServerSettings& server) {
     auto pattern = server.slot;
     if (const auto at = pattern.find(node); at != std::string::npos) pattern.erase(at, node.size());
     if (pattern.find_first_not_of(allowed) != std::string::npos)
-        reader.fail("postgres.slot", toml_string(server.slot) + " cannot be a slot's name",
+        reader.fail("postgres.slot", toml_string(server.slot) + " is not a valid replication slot name",
                     "lower case letters, digits and '_', and {node} once; \"\" for no slot");
     if (pattern.size() > 63) reader.fail("postgres.slot", toml_string(server.slot) + " is longer than 63 bytes");
 }
@@ -298,7 +298,7 @@ void validate_rejoin(Reader& reader, ServerSettings& server) {
             reader.fail("rejoin.methods", "names a method twice");
     constexpr std::uint64_t least = 32ULL << 10U, most = 1ULL << 30U;  // of pg_basebackup --max-rate
     if (server.max_rate && (*server.max_rate < least || *server.max_rate > most))
-        reader.fail("rejoin.max_rate", "is not within 32kB and 1GB a second");
+        reader.fail("rejoin.max_rate", "is not between 32kB and 1GB a second");
     if (server.barman_recover.empty()) reader.fail("rejoin.barman_recover", "names no program");
     if (!server.in_place) return;
     if (reader.given("rejoin.keep_old") && server.keep_old)
@@ -317,7 +317,7 @@ std::string wrong_endpoint(std::string_view text) {
     if (!brackets && host.find_first_of(":[]") != std::string_view::npos)
         return "needs brackets around the IPv6 address";
     if (host.find_first_of(" \t\n/\"") != std::string_view::npos) return "is not host:port";
-    return postgres::parse_port(text.substr(colon + 1)) ? "" : "has a port that is not within 1 and 65535";
+    return postgres::parse_port(text.substr(colon + 1)) ? "" : "has a port that is not between 1 and 65535";
 }
 
 // network.command and commands.network are one command.
@@ -325,18 +325,19 @@ void validate_network(Reader& reader, Network& network, Commands& commands) {
     const auto& interface = network.interface;
     // IFNAMSIZ is 16, the closing NUL included.
     if (interface.size() > 15 || interface.find_first_of("/ \t\n") != std::string::npos)
-        reader.fail("network.interface", toml_string(interface) + " is not an interface's name", "\"eth0\", say");
+        reader.fail("network.interface", toml_string(interface) + " is not a valid interface name",
+                    "list the interfaces with: ip link");
     for (const auto& arbiter : network.arbiters)
         if (const auto wrong = wrong_endpoint(arbiter); !wrong.empty())
             reader.fail("network.arbiters", fmt::format("{} {}", toml_string(arbiter), wrong), "write \"gateway:22\"");
     if (!network.command.empty() && !commands.network.empty())
-        reader.fail("commands.network", "network.command says the same; only one of the two can be given");
+        reader.fail("commands.network", "is an alias of network.command; set only one of them");
     if (network.command.empty()) {
         commands.network.expect = network.command.expect;
         network.command = commands.network;
     }
     if (network.command.empty() && !network.command.expect.empty())
-        reader.fail("network.expect", "there is no network.command whose output it could judge");
+        reader.fail("network.expect", "requires network.command");
     commands.network = network.command;
 }
 
@@ -355,9 +356,9 @@ void validate_serve(Reader& reader, const Serve& serve) {
             reader.fail("serve.listen", fmt::format("{} {}", toml_string(entry), wrong),
                         "write \"127.0.0.1:9889\", \"[::1]:9889\" or \"unix:/run/pgcm/http.sock\"");
     if (serve.cert.empty() != serve.key.empty())
-        reader.fail(serve.cert.empty() ? "serve.key" : "serve.cert", "serve.cert and serve.key go together");
+        reader.fail(serve.cert.empty() ? "serve.key" : "serve.cert", "serve.cert and serve.key must be set together");
     if (!serve.client_ca.empty() && serve.cert.empty())
-        reader.fail("serve.client_ca", "needs serve.cert and serve.key: certificates are shown within TLS");
+        reader.fail("serve.client_ca", "needs serve.cert and serve.key: client certificates require TLS");
     // It travels in a header of HTTP.
     if (std::any_of(serve.token.begin(), serve.token.end(), [](char c) { return c <= 0x20 || c >= 0x7F; }))
         reader.fail("serve.token", "holds a space, a control character or a letter beyond ASCII",
@@ -389,8 +390,7 @@ void validate_server(Reader& reader, Config& config) {
     validate_postgres(reader, config.server);
     validate_rejoin(reader, config.server);
     const auto& status = config.server.commands.status;
-    if (status.empty() && !status.expect.empty())
-        reader.fail("commands.status_expect", "there is no commands.status whose output it could judge");
+    if (status.empty() && !status.expect.empty()) reader.fail("commands.status_expect", "requires commands.status");
     validate_network(reader, config.network, config.server.commands);
     validate_serve(reader, config.serve);
     if (config.state_dir.empty()) reader.fail("state.dir", "is empty");

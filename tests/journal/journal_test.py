@@ -114,7 +114,7 @@ class Journal(unittest.TestCase):
             out, said = self.pgcm(*words, "--json", codes=(0, 1), input=text)
             self.assertEqual(json.loads(out)["turns"], whole, words)
             self.assertEqual([int(found) for found in re.findall(r"warning: line (\d+) of ", said)], damaged, words)
-            self.assertEqual(said.count("is left out, for it is damaged: "), len(damaged))
+            self.assertEqual(said.count("is damaged and was skipped: "), len(damaged))
             self.assertIn("standard input" if words[2] == "-" else str(file), said)
             self.assertEqual(self.pgcm(*words, "--json", "-q", codes=(0, 1), input=text)[1], "")
         _, said = self.pgcm("status", "--view", file, "--json", codes=(0, 3, 4))
@@ -138,7 +138,7 @@ class Journal(unittest.TestCase):
         file.write_bytes(next(Pen().lines()).encode()[:500] + b"\n")
         for how in ("--view", "--replay"):
             _, said = self.pgcm("elect", how, file, "--table", codes=(2,))
-            self.assertIn("there is no decision in it", said)
+            self.assertIn("it contains no decision record", said)
 
 
 if __name__ == "__main__":

@@ -93,22 +93,24 @@ TEST_F(Check, Watchdogs) {
 TEST_F(Check, DataDirectories) {
     ASSERT_EQ(::chmod((dir_ / "data").c_str(), 0755), 0);
     EXPECT_EQ(findings(), "warning postgres.data_dir: " + path("data") +
-                              " has the mode 0755, with which no server starts | chmod 0700 or 0750");
+                              " has the mode 0755, which PostgreSQL rejects | chmod 0700 or 0750");
     ASSERT_EQ(::chmod((dir_ / "data").c_str(), 0750), 0);
     EXPECT_EQ(findings(), "");
     std::filesystem::remove(dir_ / "data/PG_VERSION");
-    EXPECT_EQ(findings(), "warning postgres.data_dir: " + path("data") +
-                              " holds no PG_VERSION: No such file or directory | make the server with initdb or "
-                              "pg_basebackup");
+    EXPECT_EQ(findings(),
+              "warning postgres.data_dir: " + path("data") +
+                  " holds no PG_VERSION: No such file or directory | create the data directory with initdb or "
+                  "pg_basebackup");
     std::filesystem::remove(dir_ / "data");
     EXPECT_EQ(findings(),
               "critical postgres.data_dir: " + path("data") +
-                  ": No such file or directory | correct it, or run the check as a user who may look there");
+                  ": No such file or directory | correct it, or run the check as a user who has access to it");
     std::ofstream{dir_ / "data"} << "";
     EXPECT_EQ(findings(), "critical postgres.data_dir: " + path("data") + " is not a directory | correct it");
     config_.server.data_dir.clear();
-    EXPECT_EQ(findings(),
-              "critical postgres.data_dir: is not set | set it to the data directory, as SHOW data_directory tells it");
+    EXPECT_EQ(
+        findings(),
+        "critical postgres.data_dir: is not set | set it to the data directory, as reported by SHOW data_directory");
 }
 
 TEST_F(Check, Users) {
@@ -149,18 +151,17 @@ TEST_F(Check, StateDirectories) {
 TEST_F(Check, AHostWithoutANodeNeedsNoServer) {
     config_.local.reset();
     config_.server = {};
-    EXPECT_EQ(
-        findings(),
-        "notice cluster.local: this host is no node: it can look, but not act | set cluster.local or $PGCM_NODE, if "
-        "it is one");
+    EXPECT_EQ(findings(),
+              "notice cluster.local: this host is not a cluster node, so it can only monitor | set cluster.local or "
+              "$PGCM_NODE, if "
+              "it is one");
 }
 
 TEST_F(Check, TheCluster) {
     config_.nodes[1].conninfo = Conninfo::parse("host=localhost").value();
-    EXPECT_EQ(
-        findings(),
-        "warning node.conninfo: \"p2\" is looked for at localhost, where every host finds itself | put its name in "
-        "the network into conninfo, and the local address into local_conninfo");
+    EXPECT_EQ(findings(),
+              "warning node.conninfo: \"p2\" has the loopback address localhost, which other hosts cannot reach | put "
+              "its network host name into conninfo, and the local address into local_conninfo");
     config_.nodes[1].conninfo = Conninfo::parse("host=p2").value();
     config_.policy.quorum = Quorum::majority;
     EXPECT_EQ(findings(),

@@ -50,9 +50,10 @@ TEST(ImportCommand, OwnWorkIsCutOff) {
     EXPECT_EQ(carried("su postgres -c 'r -D %pg_data_path%" + tail + "'"), R"(su postgres -c "r -D {{data_dir}}")");
     // Something else follows: nothing is cut.
     EXPECT_EQ(carried("r" + tail + " && x"), "r && touch {data_dir}/standby.signal && x");
-    EXPECT_EQ(carry_command("r -D %pg_data_path%" + tail).notes,
-              std::vector<std::string>{
-                  "the part that lays standby.signal and appends primary_conninfo is left out, pgcm does it itself"});
+    EXPECT_EQ(
+        carry_command("r -D %pg_data_path%" + tail).notes,
+        std::vector<std::string>{
+            "the part that creates standby.signal and appends primary_conninfo is left out, pgcm does it itself"});
 }
 
 TEST(ImportCommand, WhatCannotBeCarriedOverIsLeft) {

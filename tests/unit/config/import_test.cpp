@@ -107,7 +107,7 @@ TEST_F(SeedSample, Warnings) {
     EXPECT_EQ(
         import_.warnings,
         (std::vector<std::string>{
-            "it holds passwords: let nobody else read the file (chmod 0640), or use a passfile",
+            "the result contains passwords: restrict access to the file (chmod 0640), or use a passfile",
             "node \"p1\": every host finds itself at localhost; put the node's name in the network into conninfo, "
             "and localhost into local_conninfo",
             "set postgres.bin_dir to the directory of pg_controldata on this host; config.ini does not tell it",
@@ -125,7 +125,7 @@ TEST(Import, TheSmallestFile) {
     EXPECT_EQ(config.server.slot, "");
     EXPECT_FALSE(config.server.in_place);
     EXPECT_TRUE(config.serve.listen.empty());
-    EXPECT_TRUE(warns(import, "timeout_to_failover_sec is not given: pgcm's default stands for timing.failover_after"));
+    EXPECT_TRUE(warns(import, "timeout_to_failover_sec is not given: the default is used for timing.failover_after"));
     EXPECT_FALSE(warns(import, "password"));
 }
 
@@ -155,7 +155,7 @@ TEST(Import, SlotsOfSeveralNodes) {
     EXPECT_TRUE(warns(shared, "one slot \"__slot\" cannot serve several standbys"));
     const auto bad = imported(three + "replication_slot_name = My-Slot\n");
     EXPECT_EQ(loaded(bad).server.slot, "pgcm_{node}");
-    EXPECT_TRUE(warns(bad, "\"My-Slot\" cannot be a slot's name"));
+    EXPECT_TRUE(warns(bad, "\"My-Slot\" is not a valid replication slot name"));
 }
 
 TEST(Import, ConnectionStringsThatPgcmCannotUse) {
@@ -174,7 +174,7 @@ TEST(Import, WhatPgcmDoesNotKnowIsAComment) {
     EXPECT_TRUE(config.server.commands.stop.empty());
     EXPECT_NE(import.toml.find("#   surprise = 1\n#   2\n"), std::string::npos);
     EXPECT_NE(import.toml.find("#   cmd_stop_db = stop {node}\n"), std::string::npos);
-    EXPECT_TRUE(warns(import, "\"surprise\" (line 4) is no key that pgcm knows; it is not carried over"));
+    EXPECT_TRUE(warns(import, "\"surprise\" (line 4) is an unknown key; it is not carried over"));
     EXPECT_TRUE(
         warns(import, "cmd_stop_db is not carried over: it holds braces that pgcm would take for a placeholder"));
     EXPECT_TRUE(warns(import, "the section [more] (line 7) is not carried over"));
@@ -195,15 +195,14 @@ TEST(Import, WebserverAddresses) {
 TEST(Import, ErrorsNameTheLine) {
     EXPECT_EQ(error_of_import(""), "config.ini:1: there is no node in [cluster]");
     EXPECT_EQ(error_of_import("[main]\n\n[cluster]\n"), "config.ini:3: there is no node in [cluster]");
-    EXPECT_EQ(error_of_import("[cluster]\na = host=a password=my geheim\n"),
-              "config.ini:2: libpq does not take this connection string");
+    EXPECT_EQ(error_of_import("[cluster]\na = host=a password=my geheim\n"), "config.ini:2: invalid connection string");
     EXPECT_EQ(error_of_import("[cluster]\na = host=a\n[main]\nlocal_node_host_name = b\n"),
               "config.ini:4: local_node_host_name is \"b\", which is not a node of [cluster]");
     EXPECT_EQ(error_of_import("[cluster]\na = host=a\n[main]\ncluster_scan_period_sec = soon\n"),
               "config.ini:4: cluster_scan_period_sec: \"soon\" is not a whole number within 1 and 3600");
     EXPECT_EQ(error_of_import("[cluster]\na = host=a\n[main]\nwebserver_port = 0\n"),
               "config.ini:4: webserver_port: \"0\" is not a whole number within 1 and 65535");
-    EXPECT_EQ(error_of_import("junk"), "config.ini:1: stands before the first section");
+    EXPECT_EQ(error_of_import("junk"), "config.ini:1: key outside of a section");
 }
 
 }  // namespace

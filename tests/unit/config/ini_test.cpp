@@ -49,8 +49,8 @@ TEST(Ini, PercentSigns) {
     EXPECT_EQ(value_of("[a]\nk = %%x%% 50%%\n", "k"), "%x% 50%");
     EXPECT_EQ(value_of("[a]\nk = %(l)s/y\nl = x%%\n", "k"), "x%/y");
     EXPECT_EQ(value_of("[a]\nk = %(L)s\n[DEFAULT]\nl = d\n", "k"), "d");
-    EXPECT_EQ(error_of_ini("[a]\n\nk = 50%\n"), "c.ini:3: \"k\": a single % stands in the value");
-    EXPECT_EQ(error_of_ini("[a]\nk = %(l)s\n"), "c.ini:2: \"k\": %(l)s refers to a key that there is not");
+    EXPECT_EQ(error_of_ini("[a]\n\nk = 50%\n"), "c.ini:3: \"k\": the value has an unescaped %");
+    EXPECT_EQ(error_of_ini("[a]\nk = %(l)s\n"), "c.ini:2: \"k\": %(l)s refers to an undefined key");
     EXPECT_EQ(error_of_ini("[a]\nk = %(k)s\n"), "c.ini:2: \"k\": refers to itself by %(...)s");
 }
 
@@ -76,7 +76,7 @@ TEST(Ini, SectionsKeepTheirOrder) {
 }
 
 TEST(Ini, ErrorsNameTheLine) {
-    EXPECT_EQ(error_of_ini("k = v\n"), "c.ini:1: stands before the first section");
+    EXPECT_EQ(error_of_ini("k = v\n"), "c.ini:1: key outside of a section");
     EXPECT_EQ(error_of_ini("[a]\nno delimiter\n"), "c.ini:2: is neither \"key = value\" nor a section nor a comment");
     EXPECT_EQ(error_of_ini("[a]\n= v\n"), "c.ini:2: is neither \"key = value\" nor a section nor a comment");
     EXPECT_EQ(error_of_ini("[a]\nk = 1\n\nK = 2\n"), "c.ini:4: \"K\" stands in line 2 already");

@@ -44,7 +44,7 @@ TEST(InitialConfig, is_refused_until_it_is_edited) {
     auto text = initial_config(three_nodes());
     const auto refused = loaded(text);
     ASSERT_FALSE(refused);
-    EXPECT_NE(refused.error().what.find("node.conninfo: EDIT_ME stands for what pgcm config init could not find"),
+    EXPECT_NE(refused.error().what.find("node.conninfo: EDIT_ME marks a value that pgcm config init could not detect"),
               std::string::npos)
         << refused.error().what;
     EXPECT_NE(text.find("#  - the port of p3\n"), std::string::npos);

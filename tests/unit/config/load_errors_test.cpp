@@ -60,7 +60,7 @@ const Case cases[] = {
      "f:10:12: hooks.on_event: expected an array of strings (an argv) or a string (for /bin/sh -c), found an integer"},
     {"flag_for_listen", "[serve]\nlisten = true\n",
      "f:10:10: serve.listen: expected a string or an array of strings, found a boolean"},
-    {"nul", "[postgres]\ndata_dir = \"/a\\u0000b\"\n", "f:10:12: postgres.data_dir: holds a NUL character"},
+    {"nul", "[postgres]\ndata_dir = \"/a\\u0000b\"\n", "f:10:12: postgres.data_dir: contains a NUL character"},
     // units and ranges
     {"no_unit", "[timing]\nscan_period = 10\n",
      "f:10:15: timing.scan_period: 10 has no unit | write \"10s\", if seconds are meant"},
@@ -71,32 +71,33 @@ const Case cases[] = {
      "m, h and d"},
     {"flag_for_duration", "[timing]\nscan_period = true\n",
      "f:10:15: timing.scan_period: expected a duration such as \"10s\", found a boolean"},
-    {"too_short", "[timing]\nscan_period = \"1ms\"\n", "f:10:15: timing.scan_period: 1ms is not within 20ms and 1h"},
-    {"too_long", "[timing]\nfailover_after = \"25h\"\n", "f:10:18: timing.failover_after: 25h is not within 0s and 1d"},
+    {"too_short", "[timing]\nscan_period = \"1ms\"\n", "f:10:15: timing.scan_period: 1ms is not between 20ms and 1h"},
+    {"too_long", "[timing]\nfailover_after = \"25h\"\n",
+     "f:10:18: timing.failover_after: 25h is not between 0s and 1d"},
     {"size_without_unit", "[failover]\nmax_lag = 16\n",
      "f:10:11: failover.max_lag: 16 has no unit | write a string with one of the units B, kB, MB, GB and TB (1024 "
      "each)"},
     {"size_of_wrong_unit", "[failover]\nmax_lag = \"16s\"\n",
      "f:10:11: failover.max_lag: \"16s\" has the unknown unit \"s\" | write a number and one of the units B, kB, MB, "
      "GB and TB (1024 each)"},
-    {"port_zero", "[lease]\nport = 0\n", "f:10:8: lease.port: 0 is not within 1 and 65535"},
-    {"huge_number", "[lease]\nport = 4294967297\n", "f:10:8: lease.port: 4294967297 is not within 1 and 65535"},
-    {"unknown_choice", "[failover]\nmode = \"atuo\"\n", "f:10:8: failover.mode: \"atuo\" is none of auto, manual"},
+    {"port_zero", "[lease]\nport = 0\n", "f:10:8: lease.port: 0 is not between 1 and 65535"},
+    {"huge_number", "[lease]\nport = 4294967297\n", "f:10:8: lease.port: 4294967297 is not between 1 and 65535"},
+    {"unknown_choice", "[failover]\nmode = \"atuo\"\n", "f:10:8: failover.mode: \"atuo\" is not one of auto, manual"},
     {"unknown_choice_in_list", "[rejoin]\nmethods = [\"rewind\", \"clone\"]\n",
-     "f:10:11: rejoin.methods: \"clone\" is none of rewind, basebackup, pgbackrest, barman"},
+     "f:10:11: rejoin.methods: \"clone\" is not one of rewind, basebackup, pgbackrest, barman"},
     {"no_method", "[rejoin]\nmethods = []\n",
      "f:10:11: rejoin.methods: names no method | the methods are rewind, basebackup, pgbackrest and barman"},
     {"method_twice", "[rejoin]\nmethods = [\"rewind\", \"rewind\"]\n", "f:10:11: rejoin.methods: names a method twice"},
     // nodes
     {"node_without_name", "[[node]]\nconninfo = \"host=x\"\n",
-     "f:9:1: node.name: is missing | each one needs a name of its own"},
+     "f:9:1: node.name: is missing | each node and witness needs a unique name"},
     {"node_twice", "[[node]]\nname = \"p1\"\nconninfo = \"host=x\"\n",
-     "f:10:8: node.name: a node is called \"p1\" already | each one needs a name of its own"},
+     "f:10:8: node.name: a node is called \"p1\" already | each node and witness needs a unique name"},
     {"witness_as_node", "[[witness]]\nname = \"p2\"\nconninfo = \"host=x\"\n",
-     "f:10:8: witness.name: a node is called \"p2\" already | each one needs a name of its own"},
+     "f:10:8: witness.name: a node is called \"p2\" already | each node and witness needs a unique name"},
     {"witness_twice",
      "[[witness]]\nname = \"w\"\nconninfo = \"host=x\"\n[[witness]]\nname = \"w\"\nconninfo = \"host=x\"\n",
-     "f:13:8: witness.name: a witness is called \"w\" already | each one needs a name of its own"},
+     "f:13:8: witness.name: a witness is called \"w\" already | each node and witness needs a unique name"},
     {"empty_name", "[[node]]\nname = \"\"\nconninfo = \"host=x\"\n", "f:10:8: node.name: a node's name is empty"},
     {"names_by_case", "[[node]]\nname = \"P1\"\nconninfo = \"host=x\"\n",
      "f:10:8: node.name: \"p1\" and \"P1\" have the same application_name, \"P1\", as PostgreSQL compares it | give "
@@ -108,14 +109,14 @@ const Case cases[] = {
      "or postgres.slot a shorter pattern"},
     {"one_slot_for_three", "[[node]]\nname = \"p3\"\nconninfo = \"host=x\"\n[postgres]\nslot = \"mine\"\n",
      "f:10:8: node.name: \"p2\" and \"p3\" have the same replication slot, \"mine\" | put {node} into postgres.slot"},
-    {"negative_priority", "priority = -1\n", "f:9:12: node.priority: -1 is not within 0 and 1000000"},
+    {"negative_priority", "priority = -1\n", "f:9:12: node.priority: -1 is not between 0 and 1000000"},
     {"single_brackets", "[witness]\nname = \"w\"\n",
      "f:9:2: witness: expected sections, found a table | write [[witness]], with two brackets, once for each"},
     // connection strings
     {"no_conninfo", "[[node]]\nname = \"p3\"\n",
-     "f:9:1: node.conninfo: is missing | write how the server is reached: \"host=... port=... user=...\""},
+     "f:9:1: node.conninfo: is missing | add a connection string: \"host=... port=... user=...\""},
     {"no_host", "[[node]]\nname = \"p3\"\nconninfo = \"port=1\"\n",
-     "f:11:12: node.conninfo: names no host | the other hosts must find the server: add host=..."},
+     "f:11:12: node.conninfo: names no host | add host=... with an address that the other nodes can reach"},
     {"libpq_rejects", "[[node]]\nname = \"p3\"\nconninfo = \"host=x foo=bar\"\n",
      "f:11:12: node.conninfo: not a connection string: invalid connection option \"foo\" | write it as libpq takes it: "
      "keyword=value pairs, values with spaces in single quotes"},
@@ -131,7 +132,7 @@ const Case cases[] = {
      "f:11:12: node.conninfo: not a connection string: invalid percent-encoded token: \"********\" | write it as libpq "
      "takes it: keyword=value pairs, values with spaces in single quotes"},
     {"bad_port", "[[node]]\nname = \"p3\"\nconninfo = \"host=x port=99999\"\n",
-     "f:11:12: node.conninfo: port \"99999\" is not within 1 and 65535"},
+     "f:11:12: node.conninfo: port \"99999\" is not between 1 and 65535"},
     {"ports_and_hosts", "[[node]]\nname = \"p3\"\nconninfo = \"host=x,y port=1,2,3\"\n",
      "f:11:12: node.conninfo: has 3 ports for 2 hosts"},
     {"only_primaries", "[[node]]\nname = \"p3\"\nconninfo = \"host=x target_session_attrs=primary\"\n",
@@ -139,25 +140,26 @@ const Case cases[] = {
      "pgcm "
      "must reach the server whether it is primary or standby"},
     {"replication_host", "[postgres]\nreplication_conninfo = \"host=x\"\n",
-     "f:10:24: postgres.replication_conninfo: host does not belong here | host and port are the primary's, "
+     "f:10:24: postgres.replication_conninfo: host is not allowed here | host and port are the primary's, "
      "application_name is the node's name"},
     // the server
     {"relative_path", "[postgres]\ndata_dir = \"data\"\n",
      "f:10:12: postgres.data_dir: \"data\" is not an absolute path | begin it with /"},
-    {"not_a_user", "[postgres]\nrun_as = \"a b\"\n", "f:10:10: postgres.run_as: \"a b\" is not a user's name"},
+    {"not_a_user", "[postgres]\nrun_as = \"a b\"\n", "f:10:10: postgres.run_as: \"a b\" is not a valid user name"},
     {"not_a_slot", "[postgres]\nslot = \"Pgcm-{node}\"\n",
-     "f:10:8: postgres.slot: \"Pgcm-{node}\" cannot be a slot's name | lower case letters, digits and '_', and {node} "
+     "f:10:8: postgres.slot: \"Pgcm-{node}\" is not a valid replication slot name | lower case letters, digits and "
+     "'_', and {node} "
      "once; \"\" for no slot"},
     {"keep_and_remove", "[rejoin]\nkeep_old = true\nin_place = true\n",
      "f:10:12: rejoin.keep_old: rejoin.keep_old = true and rejoin.in_place = true exclude each other | in place, the "
      "old "
      "data directory is removed first"},
     {"placeholder", "[commands]\nstart = \"x {datadir}\"\n",
-     "f:10:9: commands.start: {datadir} is no placeholder | the placeholders are {data_dir}, {slot}, "
+     "f:10:9: commands.start: {datadir} is not a valid placeholder | the placeholders are {data_dir}, {slot}, "
      "{primary_conninfo}, "
      "{node}"},
     {"placeholder_in_argv", "[commands]\nstart = [\"x\", \"{pgdata}\"]\n",
-     "f:10:9: commands.start: {pgdata} is no placeholder | the placeholders are {data_dir}, {slot}, "
+     "f:10:9: commands.start: {pgdata} is not a valid placeholder | the placeholders are {data_dir}, {slot}, "
      "{primary_conninfo}, "
      "{node}"},
     {"placeholder_in_open_backquote", "[commands]\nstart = \"x `ls {data_dir}\"\n",
@@ -165,13 +167,12 @@ const Case cases[] = {
     {"no_program", "[commands]\nstop = [\"\"]\n",
      "f:10:8: commands.stop: names no program | the first word is the program"},
     {"expect_nothing", "[commands]\nstatus_expect = \"up\"\n",
-     "f:10:17: commands.status_expect: there is no commands.status whose output it could judge"},
-    {"expect_no_network", "[network]\nexpect = \"up\"\n",
-     "f:10:10: network.expect: there is no network.command whose output it could judge"},
+     "f:10:17: commands.status_expect: requires commands.status"},
+    {"expect_no_network", "[network]\nexpect = \"up\"\n", "f:10:10: network.expect: requires network.command"},
     {"two_networks", "[commands]\nnetwork = \"a\"\n[network]\ncommand = \"a\"\n",
-     "f:10:11: commands.network: network.command says the same; only one of the two can be given"},
+     "f:10:11: commands.network: is an alias of network.command; set only one of them"},
     {"interface", "[network]\ninterface = \"eth0/1\"\n",
-     "f:10:13: network.interface: \"eth0/1\" is not an interface's name | \"eth0\", say"},
+     "f:10:13: network.interface: \"eth0/1\" is not a valid interface name | list the interfaces with: ip link"},
     {"arbiter", "[network]\narbiters = [\"gateway\"]\n",
      "f:10:12: network.arbiters: \"gateway\" has no port | write \"gateway:22\""},
     // the service
@@ -185,8 +186,9 @@ const Case cases[] = {
      "f:10:10: serve.listen: \"unix:http.sock\" is not an absolute path | write \"127.0.0.1:9889\", \"[::1]:9889\" or "
      "\"unix:/run/pgcm/http.sock\""},
     {"client_ca_without_cert", "[serve]\nclient_ca = \"/c\"\n",
-     "f:10:13: serve.client_ca: needs serve.cert and serve.key: certificates are shown within TLS"},
-    {"cert_without_key", "[serve]\ncert = \"/c\"\n", "f:10:8: serve.cert: serve.cert and serve.key go together"},
+     "f:10:13: serve.client_ca: needs serve.cert and serve.key: client certificates require TLS"},
+    {"cert_without_key", "[serve]\ncert = \"/c\"\n",
+     "f:10:8: serve.cert: serve.cert and serve.key must be set together"},
     {"token", "[serve]\ntoken = \"a b\"\n",
      "f:10:9: serve.token: holds a space, a control character or a letter beyond ASCII | make one with: openssl rand "
      "-hex "
@@ -221,13 +223,13 @@ const Case cases[] = {
     {"watchdog_path", "[lease]\nwatchdog = \"watchdog0\"\n",
      "f:10:12: lease.watchdog: \"watchdog0\" is not an absolute path | begin it with /"},
     {"two_databases", "[[witness]]\nname = \"w\"\nconninfo = \"host=w dbname=other\"\n",
-     "f:11:12: witness.conninfo: the database is \"other\" here and \"postgres\" on the first node; a majority of "
-     "locks needs one database of one name | leave dbname out of the connection strings and set cluster.dbname"},
+     "f:11:12: witness.conninfo: the database is \"other\" here and \"postgres\" on the first node; all voters must "
+     "use the same database name | leave dbname out of the connection strings and set cluster.dbname"},
     {"too_many_standbys", "[sync]\nmode = \"quorum\"\ncount = 2\n",
-     "f:11:9: sync.count: 2 is more than the standbys there are (2 nodes - 1 primary = 1)"},
+     "f:11:9: sync.count: 2 exceeds the number of standbys (2 nodes - 1 primary = 1)"},
     {"too_many_for_the_copies",
      "[[node]]\nname = \"p3\"\nconninfo = \"host=x\"\ndelay = \"1h\"\n[sync]\nmode = \"quorum\"\ncount = 2\n",
-     "f:15:9: sync.count: 2 is more than the standbys there are (2 nodes - 1 primary = 1)"},
+     "f:15:9: sync.count: 2 exceeds the number of standbys (2 nodes - 1 primary = 1)"},
     {"follows_nobody", "[[node]]\nname = \"p3\"\nconninfo = \"host=x\"\nfollows = \"p4\"\n",
      "f:12:11: node.follows: \"p4\" is not another node | name the node that it streams from, or leave the key out: "
      "then that is the primary"},
@@ -241,8 +243,8 @@ const Case cases[] = {
     {"all_in_one_place", "[sync]\nelsewhere = true\n",
      "f:10:13: sync.elsewhere: while \"p1\" is primary, 0 synchronous standbys are in other sites, and commits wait "
      "for 1 "
-     "| say where each [[node]] stands: site = \"a\""},
-    {"slow_clone", "[rejoin]\nmax_rate = \"1kB\"\n", "f:10:12: rejoin.max_rate: is not within 32kB and 1GB a second"},
+     "| set the site of each [[node]]: site = \"a\""},
+    {"slow_clone", "[rejoin]\nmax_rate = \"1kB\"\n", "f:10:12: rejoin.max_rate: is not between 32kB and 1GB a second"},
 };
 
 class LoadErrors : public testing::TestWithParam<Case> {};
@@ -258,9 +260,9 @@ TEST(LoadErrorsWhole, WithoutTheSample) {
     EXPECT_EQ(error_of(""),
               "f:1:1: cluster.name: is missing | give the cluster a name, the same on every host: name = \"orders\"");
     EXPECT_EQ(error_of("[cluster]\nname = \"x\"\n"),
-              "f:1:1: node: there is none | describe each server of the cluster in a [[node]] of its own");
+              "f:1:1: node: there is none | add a [[node]] section for each server");
     EXPECT_EQ(error_of("node = []\n[cluster]\nname = \"x\"\n"),
-              "f:1:1: node: there is none | describe each server of the cluster in a [[node]] of its own");
+              "f:1:1: node: there is none | add a [[node]] section for each server");
     EXPECT_EQ(error_of("node = [1]\n"),
               "f:1:9: node: expected sections, found an integer | write [[node]], with two brackets, once for each");
     EXPECT_EQ(error_of("cluster = 1\n"), "f:1:1: cluster: expected a section, found an integer | write [cluster]");
@@ -274,7 +276,7 @@ TEST(LoadErrorsWhole, WithoutTheSample) {
 TEST(LoadErrorsWhole, SecretsInAnOpenFile) {
     const auto refused = [](const std::string& toml) { return error_of(two_nodes + toml, {}, true); };
     const std::string hint =
-        ", and everybody may read the file | chmod 0640 the file, or put the password into a passfile (passfile=... "
+        ", and the file is world-readable | chmod 0640 the file, or put the password into a passfile (passfile=... "
         "here)";
     EXPECT_EQ(refused("local_conninfo = \"password=x\"\n"), "f:9:18: node.local_conninfo: holds a password" + hint);
     EXPECT_EQ(refused("local_conninfo = \"sslpassword=x\"\n"), "f:9:18: node.local_conninfo: holds a password" + hint);
@@ -285,13 +287,13 @@ TEST(LoadErrorsWhole, SecretsInAnOpenFile) {
     EXPECT_EQ(refused("[[witness]]\nname = \"w\"\nconninfo = \"host=w password=x\"\n"),
               "f:11:12: witness.conninfo: holds a password" + hint);
     EXPECT_EQ(refused("[serve]\ntoken = \"x\"\n"),
-              "f:10:9: serve.token: holds a token, and everybody may read the file | chmod 0640 the file");
+              "f:10:9: serve.token: holds a token, and the file is world-readable | chmod 0640 the file");
     EXPECT_EQ(refused("local_conninfo = \"passfile=/x\"\n"), "no error");
 }
 
 TEST(LoadErrorsWhole, OnlyTheFirstIsTold) {
     EXPECT_EQ(error_of(two_nodes + "[log]\nformat = 1\n[sync]\nmode = \"x\"\n"),
-              "f:12:8: sync.mode: \"x\" is none of off, auto, quorum, priority");
+              "f:12:8: sync.mode: \"x\" is not one of off, auto, quorum, priority");
 }
 
 TEST(LoadErrorsWhole, DeepAndLongFilesEndWell) {
