@@ -1,11 +1,7 @@
 #include "options.hpp"
 
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
-#include <fstream>
 #include <iostream>
-#include <iterator>
 
 #include "config/load.hpp"
 #include "config/values.hpp"
@@ -88,23 +84,6 @@ Result<int> print(const std::string& text, int code) {
     const std::string line = text.empty() || text.back() != '\n' ? text + "\n" : text;
     if (std::fwrite(line.data(), 1, line.size(), stdout) == line.size() && std::fflush(stdout) == 0) return code;
     return fail("could not write to standard output");
-}
-
-Result<std::string> read_input(const std::string& path) {
-    std::ifstream file;
-    if (path != "-") {
-        file.open(path, std::ios::binary);
-        if (!file)
-            return fail(ErrorCode::usage, "could not read " + path + ": " + std::strerror(errno),
-                        "give a file, or - for standard input");
-    }
-    std::istream& input = path == "-" ? std::cin : file;
-    try {
-        std::string text{std::istreambuf_iterator<char>(input), {}};
-        if (!input.bad()) return text;
-    } catch (const std::exception&) {  // a directory, or a device that refuses
-    }
-    return fail(ErrorCode::usage, "could not read " + path, "give a file, or - for standard input");
 }
 
 }  // namespace pgcm::cmd

@@ -118,8 +118,6 @@ CLI::Option* add_choice(CLI::App& command, const std::string& flags, E& value,
 
 // To standard output, with a line break at its end; then the exit code. An error when it cannot be written whole.
 Result<int> print(const std::string& text, int code = 0);
-// A file, or standard input for "-". Error: usage, naming it.
-Result<std::string> read_input(const std::string& path);
 
 // CLI11's finding in our words, with the nearest name where one is near. Error: usage.
 Error misspelled(const CLI::App& app, const CLI::ParseError& found);

@@ -7,6 +7,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <system_error>
 
+#include "config/encoding.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::config {
@@ -66,8 +67,10 @@ Result<FileText> read_file(const std::string& path) {
     if (text->size() > max_bytes)
         return fail(ErrorCode::usage, fmt::format("{}: is larger than 1MB", path),
                     "this is no configuration file of pgcm");
+    auto utf8 = to_utf8(*std::move(text), path);
+    if (!utf8) return fail(utf8.error());
     const auto facts = facts_of(path);
-    return FileText{*std::move(text), facts && facts->kind == FileKind::regular && (facts->ownership.mode & 4U) != 0};
+    return FileText{*std::move(utf8), facts && facts->kind == FileKind::regular && (facts->ownership.mode & 4U) != 0};
 }
 
 HostIdentity host_identity() {
