@@ -34,6 +34,7 @@ install(CODE "
 
 install(FILES packaging/sysusers.d/pgcm.conf DESTINATION lib/sysusers.d)
 install(FILES packaging/tmpfiles.d/pgcm.conf DESTINATION lib/tmpfiles.d)
+install(PROGRAMS packaging/check-unit DESTINATION libexec/pgcm)
 
 install(FILES README.md CHANGELOG.md LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
 file(GLOB examples ${PROJECT_SOURCE_DIR}/examples/*.toml ${PROJECT_SOURCE_DIR}/examples/*.sql)

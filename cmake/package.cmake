@@ -47,13 +47,14 @@ set(CPACK_RPM_PRE_INSTALL_SCRIPT_FILE ${rpm}/pre)
 set(CPACK_RPM_POST_INSTALL_SCRIPT_FILE ${rpm}/post)
 set(CPACK_RPM_PRE_UNINSTALL_SCRIPT_FILE ${rpm}/preun)
 set(CPACK_RPM_POST_UNINSTALL_SCRIPT_FILE ${rpm}/postun)
+set(CPACK_RPM_POST_TRANS_SCRIPT_FILE ${rpm}/posttrans)
 set(CPACK_RPM_USER_FILELIST "%config(noreplace) %attr(640,root,postgres) /etc/pgcm/pgcm.toml"
     "%doc /usr/share/doc/pgcm" "%license /usr/share/licenses/pgcm/LICENSE")
 # These directories are the system's.
 set(CPACK_RPM_EXCLUDE_FROM_AUTO_FILELIST_ADDITION /etc /usr/lib/systemd /usr/lib/systemd/system /usr/lib/sysusers.d
     /usr/lib/tmpfiles.d /usr/share/bash-completion /usr/share/bash-completion/completions /usr/share/zsh
     /usr/share/zsh/site-functions /usr/share/fish /usr/share/fish/vendor_completions.d /usr/share/licenses
-    /usr/share/man /usr/share/man/man1 /usr/share/man/man5 /usr/share/man/man7)
+    /usr/share/man /usr/share/man/man1 /usr/share/man/man5 /usr/share/man/man7 /usr/libexec)
 set(CPACK_RPM_SPEC_MORE_DEFINE "%define _build_id_links none\nPackager: ${CPACK_PACKAGE_CONTACT}")
 
 # What each wants elsewhere, or otherwise, than cmake --install puts it.
