@@ -61,7 +61,7 @@ add_subdirectory(stories)
 if(CMAKE_CROSSCOMPILING)
     return() # what is left needs this host's own pgcm
 endif()
-foreach(part sim mutants style golden docs journal packaging windows live bench fuzz analysis tiers)
+foreach(part sim mutants style golden docs inputs journal packaging windows live bench fuzz analysis tiers)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})
     endif()

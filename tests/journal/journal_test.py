@@ -118,7 +118,7 @@ class Journal(unittest.TestCase):
             self.assertIn("standard input" if words[2] == "-" else str(file), said)
             self.assertEqual(self.pgcm(*words, "--json", "-q", codes=(0, 1), input=text)[1], "")
         _, said = self.pgcm("status", "--view", file, "--json", codes=(0, 3, 4))
-        self.assertEqual(said.count("is left out"), len(damaged))
+        self.assertEqual(said.count("was skipped"), len(damaged))
 
     def test_damage(self):
         lines = Pen().lines()

@@ -48,7 +48,7 @@ class Adopt(Scenario):
         file.write_text(text)
         file.chmod(0o600)
         for command in (["config", "check"], ["status"], ["watch"], ["elect"]):
-            self.assertIn("EDIT_ME stands for what pgcm config init could not find",
+            self.assertIn("EDIT_ME marks a value that pgcm config init could not detect",
                           run(PGCM, *command, "-c", file).expect(2).err)
 
         text = self.put_in(text, primary)
@@ -86,7 +86,7 @@ class Adopt(Scenario):
     def test_who_may_not_look(self):
         node = self.cluster["p1"]
         output = self.init(node, user="nobody_at_all").expect(1)
-        self.assertIn("the local server does not let us in", output.err)
+        self.assertIn("could not connect to the local server", output.err)
         self.assertIn("hint", output.err)
         self.assertEqual(run(PGCM, "config", "init", "port=x y").code, 2)
 

@@ -104,7 +104,7 @@ TEST_F(Lookup, AFileThatOthersMayReadHoldsNoPassword) {
     const auto path = write("secret.toml", two_nodes + secret, 0644);
     const auto refused = load(path, HostIdentity{});
     ASSERT_FALSE(refused);
-    EXPECT_EQ(refused.error().what, path + ":11:12: node.conninfo: holds a password, and everybody may read the file");
+    EXPECT_EQ(refused.error().what, path + ":11:12: node.conninfo: holds a password, and the file is world-readable");
     EXPECT_EQ(refused.error().hint, "chmod 0640 the file, or put the password into a passfile (passfile=... here)");
     ASSERT_EQ(::chmod(path.c_str(), 0640), 0);
     const auto taken = load(path, HostIdentity{});
