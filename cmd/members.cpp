@@ -1,77 +1,8 @@
-// init, join, alter and remove: who belongs to the cluster.
-#include <filesystem>
-#include <iostream>
-
-#include "commands/set_up.hpp"
-#include "config/lookup.hpp"
-#include "exit.hpp"
+// alter and remove: change the membership.
 #include "options.hpp"
-#include "os/files.hpp"
-#include "os/terminal.hpp"
 
 namespace pgcm::cmd {
 namespace {
-
-std::string absolute(const std::string& path) {
-    return without_trailing_slash(std::filesystem::absolute(path).lexically_normal().string());
-}
-
-struct SetUpFlags {
-    commands::SetUpRequest request;
-    ChangeOptions change;
-
-    void add_to(CLI::App& command, bool asks) {
-        command.add_option("--address", request.address, "Under which the other hosts reach this one")
-            ->type_name("ADDRESS");
-        command.add_option("--name", request.name, "Of this node; this host's name where it is left out")
-            ->type_name("NAME");
-        command.add_option("--pgdata", request.data_dir, "The server's data directory, where it is not the usual one")
-            ->type_name("DIR");
-        change.add_to(command, asks);
-    }
-    commands::SetUpRequest complete(const Options& options) const {
-        auto complete = request;
-        if (!request.data_dir.empty()) complete.data_dir = absolute(request.data_dir);
-        complete.config_file = absolute(config::file_to_write(options.config_file));
-        complete.dry_run = change.dry_run;
-        complete.progress = progress(options);
-        return complete;
-    }
-};
-
-// The line for the next host stands alone on standard output.
-Result<int> tell_line(const Result<commands::SetUp>& done, const Options& options) {
-    if (!done) return fail(done.error());
-    if (!done->agent_line.empty() && !options.quiet)
-        std::cerr << "\nThis starts the agent of this node:\n\n" << done->agent_line << "\n";
-    if (done->join_line.empty()) return tell_steps(done->report, options);
-    if (!options.quiet)
-        std::cerr
-            << "\nRun this on each further host, within an hour. It has pgcm and the same PostgreSQL installed:\n\n";
-    return print(done->join_line);
-}
-
-Result<std::string> read_code() {
-    if (at_terminal(Stream::input)) std::cerr << "Code, as pgcm init has printed it: " << std::flush;
-    std::string code;
-    std::getline(std::cin, code);
-    if (code.size() == 32 && code.find_first_not_of("0123456789abcdef") == std::string::npos) return code;
-    return fail(ErrorCode::usage, "standard input has no code to join with",
-                "copy the whole line that pgcm init has printed");
-}
-
-// Without a host: the local server streams already, and only the list of members lacks it.
-Result<int> join(const std::string& host, const SetUpFlags& flags, const Options& options) {
-    if (!host.empty()) {
-        const auto code = read_code();
-        if (!code) return fail(code.error());
-        return tell_line(commands::join(host, *code, flags.complete(options)), options);
-    }
-    const auto config = configuration_to_change(options, true);
-    if (!config) return fail(config.error());
-    return change_members(*config, {.adds = *config->find(*config->local), .dry_run = flags.change.dry_run},
-                          flags.change, options);
-}
 
 Result<int> alter(const std::string& node, const std::vector<std::string>& keys, const ChangeOptions& flags,
                   const Options& options) {
@@ -91,31 +22,6 @@ Result<int> remove(const std::string& node, const ChangeOptions& flags, const Op
 }
 
 }  // namespace
-
-Command add_init(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("init", "Make this host's server the first node of a cluster");
-    auto cluster = std::make_shared<std::string>("main");
-    auto flags = std::make_shared<SetUpFlags>();
-    command->add_option("--cluster", *cluster, "What it is called")->type_name("NAME");
-    command->add_flag("--adopt", flags->request.adopt, "Only take over a server that runs");
-    command->add_flag("--restart", flags->request.restart,
-                      "Restart the server for new settings, also under its clients");
-    flags->add_to(*command, true);
-    return {command, [=, &options]() -> Result<int> {
-                auto request = flags->complete(options);
-                request.agree = [&](const std::string& plan) { return flags->change.confirm(options, plan); };
-                return tell_line(commands::init(*cluster, request), options);
-            }};
-}
-
-Command add_join(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("join", "Make this host a standby of a cluster, and a member of it");
-    auto host = std::make_shared<std::string>();
-    auto flags = std::make_shared<SetUpFlags>();
-    command->add_option("host", *host, "A member, as pgcm init has printed it")->type_name("HOST[:PORT]");
-    flags->add_to(*command, false);
-    return {command, [=, &options] { return join(*host, *flags, options); }};
-}
 
 Command add_alter(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("alter", "Change the settings of a node, such as its priority");
