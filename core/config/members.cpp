@@ -18,6 +18,13 @@ bool has_password(const std::optional<Conninfo>& conninfo) {
     return conninfo && (conninfo->get("password") || conninfo->get("sslpassword"));
 }
 
+// A boolean or an integer.
+bool is_toml_literal(std::string_view value) {
+    const auto digits = value.substr(value.starts_with('-') ? 1 : 0);
+    return value == "true" || value == "false" ||
+           (!digits.empty() && digits.find_first_not_of("0123456789") == std::string_view::npos);
+}
+
 // The sections of that text which tell the members, without its comments.
 std::string sections_of_members(std::string_view toml) {
     std::string members;
@@ -63,20 +70,21 @@ Result<Members> altered(Members members, const NodeName& node, const std::vector
     const auto begin = members.toml.find(header);
     if (begin == std::string::npos)
         return fail(ErrorCode::usage, node.str() + " is not a node of the cluster", "`pgcm status` lists them");
-    const auto end = std::min(members.toml.find("[[", begin + header.size()), members.toml.size());
+    const auto end = std::min(members.toml.find("\n[[", begin), members.toml.size() - 1) + 1;
     auto section = members.toml.substr(begin, end - begin);
     const auto known = std::ranges::find(known_sections(), "[[node]]", &SectionKeys::header)->keys;
     for (const auto& text : keys) {
         const auto key = text.substr(0, text.find('='));
         const auto value = text.substr(std::min(key.size() + 1, text.size()));
         if (key == text || key == "name" || std::ranges::find(known, key) == known.end())
-            return fail(ErrorCode::usage, toml_string(text) + " is not a key of a node with its value",
-                        "write it as in priority=200; pgcm.toml(5) lists the keys");
-        const auto digits = value.substr(value.starts_with('-') ? 1 : 0);
-        const bool bare = value == "true" || value == "false" ||
-                          (!digits.empty() && digits.find_first_not_of("0123456789") == std::string::npos);
-        const auto line = key + " = " + (bare ? value : toml_readable(value)) + "\n";
-        const auto old = section.find("\n" + key + " = ");
+            return fail(ErrorCode::usage,
+                        "invalid argument " + toml_string(text) + ": expected KEY=VALUE with a key of [[node]]",
+                        "for example priority=200; pgcm.toml(5) lists the keys");
+        const auto prefix = "\n" + key + " = ";
+        const auto old = section.find(prefix);
+        // The present value shows the type of the key; only strings can be absent.
+        const bool is_string = old == std::string::npos || section.find_first_of("\"'", old) == old + prefix.size();
+        const auto line = key + " = " + (!is_string && is_toml_literal(value) ? value : toml_readable(value)) + "\n";
         if (old == std::string::npos)
             section += line;
         else
