@@ -105,6 +105,7 @@ class Command {
     std::optional<NodeName> target() const { return request_.to ? request_.to : failover::other_primary(answer_.view); }
 
     Result<CommandResult> nobody_to_follow() const {
+        if (auto error = failed_login(answer_.view)) return fail(std::move(*error));
         std::string primaries, others;
         for (const auto& node : answer_.view.nodes) {
             if (node.node == config_.local) continue;
@@ -245,6 +246,7 @@ class Command {
     asio::awaitable<Result<CommandResult>> sync_standby() {
         const auto* local = answer_.view.find(*config_.local);
         answer_.action = "set synchronous_standby_names";
+        if (auto error = failed_login(answer_.view)) co_return fail(std::move(*error));
         if (!accepts_as(Role::primary, *local))
             co_return fail(ErrorCode::refused, config_.local->str() + " is no accepting primary (not_primary)",
                            "run it on the primary's host");

@@ -47,9 +47,7 @@ class MembersCommand {
         if (!next) co_return fail(next.error());
         const auto serving = primaries(answer_.view, cluster_system(answer_.view));
         if (serving.size() > 1) co_return many_primaries();
-        if (serving.empty())
-            co_return fail(ErrorCode::refused, "no node is an accepting primary (no_primary)",
-                           "the list of members is kept on the primary; bring it back first");
+        if (serving.empty()) co_return no_primary(answer_.view);
         primary_ = serving.front()->node;
         const auto* after = next->find(node_);
         if (node_ == primary_ && (after == nullptr || after->is_copy()))

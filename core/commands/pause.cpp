@@ -90,15 +90,13 @@ class PauseCommand {
 
     // There is nobody to write it to. What stands in this host's own catalog or state is ended here.
     Result<CommandResult> without_primary() {
-        if (!request_.ends)
-            return fail(ErrorCode::refused, "no node is an accepting primary (no_primary)",
-                        "a pause is kept on the primary; bring it back first");
+        if (!request_.ends) return no_primary(answer_.view);
         if (!config_.local)
-            return fail(ErrorCode::refused, "no node is an accepting primary (no_primary), and this host has no node",
-                        "run it on the hosts of the nodes, the best standby's first");
+            return no_primary(answer_.view, "run `pgcm resume` on each node, starting with the best standby");
         const auto pause = pause_of(answer_.view, agent::load_state(config_.state_dir, boot_id()).state.pause);
         const auto what = fmt::format("resume on {} alone, for there is no primary", config_.local->str());
         if (!pause || !holds(*pause, answer_.view)) {
+            if (auto error = failed_login(answer_.view)) return fail(std::move(*error));
             tell(StepState::skipped, what, "it is not paused");
             return answer_;
         }

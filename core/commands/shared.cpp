@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "model/login.hpp"
 #include "os/host.hpp"
 #include "output/words.hpp"
 
@@ -29,6 +32,20 @@ Step step_of(std::string name, std::string what, StepState state, std::string de
 tl::unexpected<Error> many_primaries() {
     return fail(ErrorCode::refused, "more than one node is primary (many_primaries)",
                 "`pgcm status` tells which; turn the others into standbys first");
+}
+
+tl::unexpected<Error> no_primary(const View& view, std::string hint) {
+    if (auto error = failed_login(view)) return fail(std::move(*error));
+    return fail(ErrorCode::refused, "no primary accepts connections (no_primary)", std::move(hint));
+}
+
+std::optional<Error> failed_login(const View& view) {
+    const auto node = std::ranges::find_if(view.nodes, rejects_login);
+    if (node == view.nodes.end() || !primaries(view, cluster_system(view)).empty()) return std::nullopt;
+    return Error{
+        ErrorCode::refused,
+        fmt::format("could not log in to {}: {}; the primary is unknown (no_primary)", node->node.str(), node->message),
+        "sudo pgcm config check"};
 }
 
 }  // namespace pgcm::commands

@@ -47,6 +47,10 @@ asio::awaitable<Result<void>> run_step(OperationReport& report, const Progress& 
 
 // Refused, for a command that needs one primary.
 tl::unexpected<Error> many_primaries();
+// The same; reports a failed login if that may hide the primary.
+tl::unexpected<Error> no_primary(const View& view, std::string hint = "pgcm status");
+// The error for the first node that rejects pgcm's login, if no primary was found.
+std::optional<Error> failed_login(const View& view);
 
 // Runs a command's coroutine to its end in a loop of its own. Nothing of the command needs to be undone when a signal
 // ends the process.

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "model/login.hpp"
 #include "output/human.hpp"
 #include "output/summary.hpp"
 #include "output/units.hpp"
@@ -112,9 +113,7 @@ std::string replay_table(const std::vector<Replayed>& turns, const Style& style)
 }
 
 bool is_shut_out(const View& view, Verdict verdict) {
-    return verdict == Verdict::no_primary && std::ranges::any_of(view.nodes, [](const Observation& node) {
-               return node.reach == Reach::rejecting && (node.sqlstate.empty() || node.sqlstate.starts_with("28"));
-           });
+    return verdict == Verdict::no_primary && std::ranges::any_of(view.nodes, rejects_login);
 }
 
 std::string plugin_line(const View& view, const Alerts& alerts, Verdict verdict) {
