@@ -5,6 +5,7 @@
 #include "commands/shared.hpp"
 #include "failover/alerts.hpp"
 #include "failover/manual_checks.hpp"
+#include "model/sync_set.hpp"
 #include "monitor/observer.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
@@ -77,9 +78,7 @@ class SwitchoverCommand {
     Result<void> choose() {
         const auto& view = answer_.view;
         const auto serving = primaries(view, cluster_system(view));
-        if (serving.empty())
-            return fail(ErrorCode::refused, "no node is an accepting primary (no_primary)",
-                        "a switchover needs one; pgcm elect tells who could be promoted");
+        if (serving.empty()) return no_primary(view, "`pgcm elect` shows which standby can be promoted");
         if (serving.size() > 1) return many_primaries();
         from_ = serving.front()->node;
         const auto state = config_.local ? agent::load_state(config_.state_dir, boot_id()).state : State{};
@@ -144,6 +143,7 @@ class SwitchoverCommand {
         if (alone->single() != "t")
             co_return fail(ErrorCode::busy, "another switchover is under way", "try again when it is over");
         phase_began_ = clock_.now();
+        last_write_ = phase_began_;
         std::string text = postgres::switchover_text(request_);
         if (auto kept = co_await server::keep_role_setting(writer, postgres::switchover_setting, std::move(text));
             !kept)
@@ -155,7 +155,10 @@ class SwitchoverCommand {
         next("");
         if (auto led = co_await wait_for_primary(old, fresh, until + options_.lasts); !led)
             co_return fail(ended(led.error()));
-        next(fmt::format("nobody could write for {}", output::duration(*answer_.report.outage)));
+        const bool commits = co_await wait_for_commits(fresh);
+        answer_.report.outage = to_ms(clock_.now() - last_write_);
+        next(fmt::format("writes were unavailable for {}{}", output::duration(*answer_.report.outage),
+                         commits ? "" : " so far: commits still wait for a synchronous standby"));
         if (auto follows = co_await wait_for_follower(fresh); !follows) co_return fail(ended(follows.error()));
         next("");
         co_return Result<void>{};
@@ -165,10 +168,11 @@ class SwitchoverCommand {
     asio::awaitable<std::optional<std::string>> answer_of(server::ServerConnection& old) {
         const std::string sql = fmt::format("SELECT pg_catalog.pg_is_in_recovery(), ({})",
                                             postgres::read_setting(postgres::switchover_setting));
+        const auto sent = clock_.now();
         const auto table = co_await old.ask(sql);
         if (!table || table->rows.empty() || table->rows[0].size() < 2 || table->rows[0][0] != "f")
             co_return std::nullopt;
-        last_write_ = clock_.now();
+        last_write_ = sent;
         co_return table->rows[0][1].value_or("");
     }
 
@@ -207,10 +211,7 @@ class SwitchoverCommand {
         std::optional<BootTime> back_since;
         for (;;) {
             const auto role = co_await fresh.ask("SELECT pg_catalog.pg_is_in_recovery()");
-            if (role && role->single() == "f") {
-                answer_.report.outage = to_ms(clock_.now() - last_write_.value_or(lost));
-                co_return Result<void>{};
-            }
+            if (role && role->single() == "f") co_return Result<void>{};
             // A quick change leaves no time for the old one.
             if (clock_.now() - lost > patience) {
                 const auto back = co_await answer_of(old);
@@ -230,6 +231,25 @@ class SwitchoverCommand {
                     "`pgcm status` and the agents' logs tell more");
             co_await server::pause_for(look_interval);
         }
+    }
+
+    // For clients, the outage lasts until the new primary has its synchronous standbys. False after the timeout.
+    asio::awaitable<bool> wait_for_commits(server::ServerConnection& fresh) {
+        const std::string sql =
+            "SELECT pg_catalog.current_setting('synchronous_standby_names') FROM pg_catalog.pg_settings"
+            " WHERE name = 'synchronous_commit' AND reset_val NOT IN ('off', 'local')";
+        for (const auto until = clock_.now() + options_.lasts; clock_.now() < until;) {
+            const auto names = co_await fresh.ask(sql);
+            if (names) {
+                const auto needed = read_sync_names(names->single().value_or(""));
+                if (!needed) co_return true;
+                const auto standbys = co_await fresh.ask(
+                    "SELECT FROM pg_catalog.pg_stat_replication WHERE sync_state IN ('sync', 'quorum')");
+                if (standbys && std::ssize(standbys->rows) >= needed->count) co_return true;
+            }
+            co_await server::pause_for(look_interval);
+        }
+        co_return false;
     }
 
     // The others have elected a third node. Looked at once a scan_period, after a while.
@@ -279,7 +299,7 @@ class SwitchoverCommand {
     SwitchoverRequest request_;
     std::size_t phase_ = 0;
     BootTime phase_began_{}, looked_at_{};
-    std::optional<BootTime> last_write_;
+    BootTime last_write_{};  // when the old primary was last known to accept writes
 };
 
 }  // namespace
