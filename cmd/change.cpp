@@ -71,7 +71,7 @@ void add_upstream(CLI::App& command, Change& change) {
 }
 
 Result<int> switch_over(const std::optional<std::string>& to, const ChangeOptions& flags, const Options& options) {
-    const auto config = options.configuration();
+    const auto config = options.configuration_to_connect();
     if (!config) return fail(config.error());
     commands::SwitchoverOptions switchover;
     const auto lasts = options.deadline(switchover.lasts);
@@ -146,7 +146,7 @@ commands::Progress progress(const Options& options) {
 }
 
 Result<config::Config> configuration_to_change(const Options& options, bool needs_local) {
-    auto config = options.configuration(needs_local);
+    auto config = options.configuration_to_connect(needs_local);
     if (!config) return config;
     const auto timeout = options.deadline(config->command_timeout);
     if (!timeout) return fail(timeout.error());

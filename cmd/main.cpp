@@ -6,6 +6,7 @@
 #include "os/guard.hpp"
 #include "os/host.hpp"
 #include "os/service.hpp"
+#include "os/service_manager.hpp"
 #include "output/human.hpp"
 #include "output/json.hpp"
 #include "server/data_directory/data_directory_child.hpp"
@@ -28,11 +29,9 @@ void add_global_flags(CLI::App& app, Options& options) {
 }
 
 int report(const Error& error, const Options& options) {
-    if (options.json && !options.table) {
-        std::fputs((output::error_json(error, output::Layout::line) + "\n").c_str(), stderr);
-    } else {
-        std::fputs(output::error_text(error, {}).c_str(), stderr);
-    }
+    const bool as_json = options.json && !options.table;
+    const auto text = as_json ? output::error_json(error, output::Layout::line) + "\n" : output::error_text(error, {});
+    if (!tell_log(Severity::critical, text)) std::fputs(text.c_str(), stderr);
     return exit_of(error.code);
 }
 
@@ -90,6 +89,10 @@ int main(int argc, char** argv) {
     // The guard and the systemd unit have commands of their own, which are not for users.
     const std::string_view command = argc > 1 ? argv[1] : "";
     if (command == pgcm::guard_command) return pgcm::run_guard({argv + 2, static_cast<std::size_t>(argc - 2)});
+    if (command == pgcm::guard_report_command && argc == 4) {
+        const auto code = pgcm::cmd::record_guard_stop(argv[2], argv[3]);
+        return code ? *code : pgcm::cmd::report(code.error(), {});
+    }
     if (command == "internal-host-shutdown") {
         const auto code = pgcm::cmd::stop_servers_at_host_shutdown();
         return code ? *code : pgcm::cmd::report(code.error(), {});

@@ -34,8 +34,15 @@ Result<config::Config> Options::configuration(bool needs_local) const {
     return config;
 }
 
+Result<config::Config> Options::configuration_to_connect(bool needs_local) const {
+    auto config = configuration(needs_local);
+    if (!config) return config;
+    if (const auto switched = act_as_agent_user(*config); !switched) return fail(switched.error());
+    return config;
+}
+
 Result<config::Config> Options::configuration_to_look() const {
-    auto config = configuration();
+    auto config = configuration_to_connect();
     if (!config) return config;
     const auto patience = deadline(config->policy.probe_timeout);
     if (!patience) return fail(patience.error());

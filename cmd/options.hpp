@@ -25,6 +25,8 @@ struct Options {
     output::Style style() const;  // colour and width of the terminal
     // Reads the configuration; the local node must be known where `needs_local`.
     Result<config::Config> configuration(bool needs_local = false) const;
+    // The same for commands that connect to servers: calls act_as_agent_user().
+    Result<config::Config> configuration_to_connect(bool needs_local = false) const;
     // The same for commands that only look: --timeout stands for probe_timeout.
     Result<config::Config> configuration_to_look() const;
     // --timeout, else the fallback. Error: usage.
@@ -89,6 +91,12 @@ Result<int> watch(const Options& options, const WatchFlags& flags = {});
 
 // Does nothing unless the host is shutting down.
 Result<int> stop_servers_at_host_shutdown();
+
+Result<int> record_guard_stop(const std::string& state_dir, const std::string& node);
+
+// For root only: switches to the agent's user, or at least uses the password file of the server's user.
+Result<void> act_as_agent_user(const config::Config& config);
+void use_server_passwords(const config::Config& config);
 
 // "there are p1, p2": for a hint.
 std::string names_of(const config::Config& config, bool witnesses);

@@ -19,6 +19,12 @@ agent::RunOptions run_options(const Options& options, const config::Config& conf
 Result<int> watch(const Options& options, const WatchFlags& flags) {
     const auto config = options.configuration(true);
     if (!config) return fail(config.error());
+    // postgres.run_as asks for an agent that stays root.
+    if (!config->server.run_as.empty())
+        use_server_passwords(*config);
+    else if (const auto switched = act_as_agent_user(*config); !switched)
+        return fail(switched.error());
+
     auto run = run_options(options, *config);
     run.once = flags.once;
     run.dry_run = flags.dry_run;
@@ -46,6 +52,7 @@ Command add_serve(CLI::App& app, Options& options) {
     return {command, [=, &options]() -> Result<int> {
                 auto config = options.configuration();
                 if (!config) return fail(config.error());
+                use_server_passwords(*config);
                 if (!listen->empty()) config->serve.listen = *listen;
                 auto run = run_options(options, *config);
                 if (!listen->empty())

@@ -24,6 +24,7 @@ LeaseExecutor::LeaseExecutor(asio::io_context& io, const config::Config& config,
               }) {}
 
 Result<void> LeaseExecutor::start() {
+    if (around_.guard != nullptr) around_.guard->record_stops_in(config_.state_dir, config_.local->str());
     if (config_.lease.trust_refused && !dry_run_) {
         auto port =
             open_agent_port(io_.get_executor(), config_.find(*config_.local)->conninfo.addresses(), config_.lease.port);
@@ -57,7 +58,7 @@ void LeaseExecutor::guard(const std::optional<failover::GuardTimes>& times) {
     else
         around_.guard->disarm();
     if (around_.guard->acted_anew())
-        around_.log.say(Level::error, "guard", "the guard stopped the local server, for its deadline had passed",
+        around_.log.say(Level::error, "guard", "the guard stopped the local server: the lease was not renewed in time",
                         {{"node", config_.local->str()}});
 }
 

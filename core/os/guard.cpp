@@ -47,6 +47,13 @@ void Guard::watch(const ServedDirectory& directory) {
     orders_->inode = directory.inode;
 }
 
+void Guard::record_stops_in(const std::string& state_dir, const std::string& node) {
+    if (orders_->records != 0) return;
+    state_dir.copy(orders_->state_dir.data(), orders_->state_dir.size() - 1);
+    node.copy(orders_->node.data(), orders_->node.size() - 1);
+    orders_->records = 1;
+}
+
 bool Guard::armed() const {
     return orders_->deadlines != deadlines::none;
 }

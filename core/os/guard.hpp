@@ -15,6 +15,8 @@ struct ServedDirectory;
 
 // argv[1] by which pgcm's binary becomes the guard.
 inline constexpr std::string_view guard_command = "internal-guard";
+// argv[1] of the process that records a stop for the guard. The state directory and the node's name follow.
+inline constexpr std::string_view guard_report_command = "internal-guard-report";
 
 // The guard's whole life; `arguments` are those after guard_command. Returns the exit status.
 int run_guard(std::span<char* const> arguments);
@@ -41,6 +43,8 @@ class Guard {
     void disarm();
     // Tells which data directory it is now: a clone may have replaced the one that the guard was started with.
     void watch(const ServedDirectory& directory);
+    // From now on, each stop is recorded in the journal of that state directory. Only the first call counts.
+    void record_stops_in(const std::string& state_dir, const std::string& node);
 
     // It has a deadline, and has not finished.
     bool armed() const;

@@ -1,6 +1,7 @@
 #pragma once
 // What the agent and its guard share: a mapping in which each word is written by atomic operations only.
 #include <algorithm>
+#include <array>
 #include <atomic>
 
 #include "model/time.hpp"
@@ -40,6 +41,9 @@ struct GuardOrders {
     std::atomic<std::uint32_t> left{0};   // the agent: nobody will order any more
     std::atomic<std::uint32_t> acted{0};  // the guard
     std::atomic<std::uint32_t> looks{0};  // the guard
+    // The arguments of guard_report_command, each ending in NUL. The agent writes them once, before it sets `records`.
+    std::array<char, 4096> state_dir{}, node{};
+    std::atomic<std::uint32_t> records{0};
     static_assert(std::atomic<std::uint64_t>::is_always_lock_free && std::atomic<std::uint32_t>::is_always_lock_free);
 };
 

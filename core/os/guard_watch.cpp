@@ -1,6 +1,10 @@
 #include "os/guard_watch.hpp"
 
+#include <new>
 #include <utility>
+
+#include "os/guard.hpp"
+#include "os/process.hpp"
 
 namespace pgcm {
 
@@ -40,6 +44,18 @@ BootTime GuardWatch::look(BootTime now) {
     }
     quit_server(processes, directory_);
     return std::min(now + soon, deadlines::kill_at(word));
+}
+
+void GuardWatch::record_stop(const char* null_device) try {
+    if (acting_ || orders_.records == 0 || recorded_ == orders_.acted) return;
+
+    Invocation report;
+    report.argv = {own_program(), std::string{guard_report_command}, orders_.state_dir.data(), orders_.node.data()};
+    report.detached_children = true;
+    report.log_file = null_device;
+    if (launch(report)) recorded_ = orders_.acted;
+} catch (const std::bad_alloc&) {
+    return;  // the guard must survive; the next call tries again
 }
 
 }  // namespace pgcm

@@ -1,5 +1,5 @@
 #pragma once
-// How the guard judges its orders. Allocates nothing after it was made.
+// How the guard judges its orders. Allocates nothing to stop a server.
 #include <array>
 
 #include "os/guard_orders.hpp"
@@ -18,12 +18,15 @@ class GuardWatch {
     BootTime look(BootTime now);
     // One of the server's processes that are being stopped; 0: none.
     int stopping() const { return first_; }
+    // Starts guard_report_command once for each stop, after its end. Does not wait for it.
+    void record_stop(const char* null_device);
 
   private:
     ServedDirectory directory_;
     GuardOrders& orders_;
     std::array<int, 16384> found_{};  // more than that are found in the next round
     int first_ = 0;
+    std::uint32_t recorded_ = 0;  // of GuardOrders::acted
     bool acting_ = false;
 };
 

@@ -114,7 +114,7 @@ class Names(Scenario):
         self.assertEqual(status["alerts"], [])
 
     def test_who_may_not_log_in_knows_nothing(self):
-        told = self.cluster["p1"].shell("pgcm status --plugin").expect(3)  # root has no passfile
+        told = self.cluster["p1"].shell("PGPASSWORD=wrong pgcm status --plugin").expect(3)
         self.assertRegex(told.out, "^PGCM UNKNOWN - ours: pgcm may not log in")
 
     def test_agents_with_other_files(self):
@@ -137,7 +137,7 @@ class Names(Scenario):
         found = self.cluster.pgcm(self.cluster["p1"], "config", "check", "--json").json["findings"]
         return {(finding["code"], finding["node"]) for finding in found}
 
-    def test_a_password_that_only_root_has(self):
+    def test_a_password_that_only_the_caller_has(self):
         """`sudo pgcm follow` can log in as the new role, the server cannot: it streams on as it did."""
         primary = self.begin()
         self.cluster.end_agents()
@@ -147,10 +147,10 @@ class Names(Scenario):
         hba.write_text("host replication late all scram-sha-256\n" + hba.read_text())
         primary.sql("SELECT pg_reload_conf()")
         known = standby.shell("cat /var/lib/postgresql/.pgpass").expect(0).out
-        standby.machine.put("/root/.pgpass", known + "*:*:*:late:late\n", "600")
+        standby.shell("install -m 0600 -o postgres /dev/stdin /srv/pgpass", stdin=known + "*:*:*:late:late\n").expect(0)
         self.cluster.configure({"postgres.replication_conninfo": '"user=late"', "timing.follow_check_after": '"2s"'}, [standby])
         before = standby.value("SHOW primary_conninfo")
-        output = standby.shell(f"pgcm follow --to {primary.name} --json")
+        output = standby.shell(f"PGPASSFILE=/srv/pgpass pgcm follow --to {primary.name} --json")
         self.assertEqual(output.code, 1, output)
         for step in ('"name":"prove_streaming","state":"failed"', '"name":"put_back","state":"done"'):
             self.assertIn(step, output.err)

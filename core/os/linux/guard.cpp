@@ -11,6 +11,7 @@
 #include <new>
 
 #include "os/guard_orders.hpp"
+#include "os/linux/journald.hpp"
 #include "os/linux/spawn.hpp"
 #include "os/process.hpp"
 #include "os/server_processes.hpp"
@@ -92,6 +93,9 @@ Result<Guard> Guard::start(std::string real_data_dir, std::string program) {
     invocation.program = std::move(program);
     invocation.argv = {"pgcm", std::string{guard_command}, std::move(real_data_dir)};
     invocation.inherited = {memory->get(), guard.wake_.get(), ourselves.get()};
+    // Only the journal: the reader of a pipe would wait for a guard that outlives the agent.
+    const Descriptor journald{stderr_is_journald() ? ::fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3) : -1};
+    if (journald) invocation.inherited.push_back(journald.get());
     for (const int number : invocation.inherited) invocation.argv.push_back(std::to_string(number));
     invocation.detached_children = true;  // a session of its own: no terminal's Ctrl-C, no signal to our group
     auto child = spawn(invocation);

@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/timerfd.h>
 
 #include <csignal>
@@ -55,23 +56,33 @@ void claim_privileges() {
 
 class Waiting {
   public:
-    Waiting(ServedDirectory directory, GuardOrders& orders, Descriptor wake, Descriptor agent)
+    Waiting(ServedDirectory directory, GuardOrders& orders, Descriptor wake, Descriptor agent, Descriptor journald)
         : watch_(std::move(directory), orders),
           orders_(orders),
           wake_(std::move(wake)),
           agent_(std::move(agent)),
+          journald_(std::move(journald)),
           timer_(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK)) {}
     bool ok() const { return static_cast<bool>(timer_); }
 
     void run() {
         for (;;) {
+            const auto stops_before = orders_.acted.load();
             const auto next = watch_.look(now());
+            if (orders_.acted != stops_before) log_stop();
+            watch_.record_stop("/dev/null");
             if (gone_ && orders_.deadlines == deadlines::none) return;
             wait_until(next);
         }
     }
 
   private:
+    // After the first signal, and without waiting for journald.
+    void log_stop() const {
+        constexpr std::string_view line = "<3>guard: stopping the local server: the lease was not renewed in time\n";
+        if (journald_) ::send(journald_.get(), line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    }
+
     // Until then, or until the agent wakes us or ends, or one of the server's processes ends that we are stopping.
     void wait_until(BootTime time) {
         const auto since_boot =
@@ -95,7 +106,7 @@ class Waiting {
 
     GuardWatch watch_;
     GuardOrders& orders_;
-    Descriptor wake_, agent_, timer_;
+    Descriptor wake_, agent_, journald_, timer_;
     bool gone_ = false;  // the agent
 };
 
@@ -105,7 +116,7 @@ int give_up(const char* what) {
     return 1;
 }
 
-// From now on it speaks to nobody.
+// Reports that the guard is ready, and closes its standard streams.
 void announce() {
     constexpr std::string_view word = "ready\n";
     [[maybe_unused]] const auto written = ::write(STDOUT_FILENO, word.data(), word.size());
@@ -118,9 +129,9 @@ void announce() {
 int run_guard(std::span<char* const> arguments) {
     ignore_signals();
     errno = EINVAL;
-    if (arguments.size() != 4) return give_up("bad arguments");
-    std::array<Descriptor, 3> inherited;
-    for (std::size_t i = 0; i < inherited.size(); ++i) {
+    if (arguments.size() != 4 && arguments.size() != 5) return give_up("bad arguments");
+    std::array<Descriptor, 4> inherited;  // the last one, for journald, is optional
+    for (std::size_t i = 0; i + 1 < arguments.size(); ++i) {
         const int given = std::atoi(arguments[i + 1]);
         if (given < 3 || ::fcntl(given, F_SETFD, FD_CLOEXEC) != 0) return give_up("bad arguments");
         inherited[i].reset(given);
@@ -131,7 +142,7 @@ int run_guard(std::span<char* const> arguments) {
     claim_privileges();
     static std::optional<Waiting> waiting;  // too large for the stack
     waiting.emplace(ServedDirectory{arguments[0]}, *static_cast<GuardOrders*>(mapping), std::move(inherited[1]),
-                    std::move(inherited[2]));
+                    std::move(inherited[2]), std::move(inherited[3]));
     if (!waiting->ok()) return give_up("cannot make a timer");
     announce();
     waiting->run();

@@ -2,14 +2,18 @@
 
 #include <fcntl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <charconv>
 #include <cstddef>
+#include <sstream>
 
 #include "os/host.hpp"
+#include "os/linux/descriptor.hpp"
+#include "os/linux/journald.hpp"
 
 namespace pgcm {
 namespace {
@@ -60,9 +64,20 @@ void tell_stopping() {
     (void)notify("STOPPING=1");
 }
 
-// It reads what its services print.
-bool tell_log(Severity /*severity*/, const std::string& /*line*/) {
-    return false;
+// The variable is inherited also by processes whose standard error was redirected.
+bool stderr_is_journald() {
+    struct stat stream {};
+    return ::fstat(STDERR_FILENO, &stream) == 0 &&
+           environment("JOURNAL_STREAM") == std::to_string(stream.st_dev) + ":" + std::to_string(stream.st_ino);
+}
+
+bool tell_log(Severity severity, const std::string& line) {
+    if (!stderr_is_journald()) return false;
+
+    const char* const priority = severity == Severity::critical ? "<3>" : severity == Severity::warning ? "<4>" : "<6>";
+    std::istringstream parts{line};
+    for (std::string part; std::getline(parts, part);) write_all(STDERR_FILENO, priority + part + '\n');
+    return true;
 }
 
 std::vector<NativeSocket> passed_sockets() {

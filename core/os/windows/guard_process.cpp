@@ -29,6 +29,7 @@ int run_guard(std::span<char* const> arguments) {
     const SystemClock clock;
     for (bool gone = false;;) {
         const auto next = watch->look(clock.now());
+        watch->record_stop("NUL");
         if (gone && orders.deadlines == deadlines::none) return 0;
         const auto left = next == GuardWatch::never ? milliseconds{INFINITE} : std::max(to_ms(next - clock.now()), 1ms);
         const std::array<HANDLE, 2> waiting{wake.get(), agent.get()};
