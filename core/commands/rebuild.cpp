@@ -108,59 +108,7 @@ class RebuildCommand {
     CommandResult answer_;
 };
 
-// There is room for one request at a time.
-asio::awaitable<Result<void>> wait_for_others(server::ServerConnection& primary, const Clock& clock, BootTime until) {
-    for (;;) {
-        std::string sql = postgres::read_setting(postgres::rebuild_setting);
-        const auto stands = co_await primary.get("look at the request on", std::move(sql));
-        if (!stands) co_return fail(stands.error());
-        if (stands->rows.empty()) co_return Result<void>{};
-        if (clock.now() >= until)
-            co_return fail(ErrorCode::busy, "a node is being rebuilt or restarted already", "wait until that is done");
-        co_await server::pause_for(between_questions);
-    }
-}
-
 }  // namespace
-
-asio::awaitable<Result<void>> restart_server(const config::Config& config, postgres::Resolver& resolver, NodeName node,
-                                             NodeName primary) {
-    const auto executor = co_await asio::this_coro::executor;
-    SystemClock clock;
-    server::ServerConnection there{executor, resolver, config.reach(*config.find(node)), node.str(),
-                                   config.command_timeout};
-    const auto before = co_await server::facts_of(there);
-    if (!before) co_return fail(before.error());
-    const auto waiting = co_await server::waiting_settings(there);
-    if (!waiting) co_return fail(waiting.error());
-    there.session().close();  // a shutdown ends it, or waits for it
-    server::ServerConnection leader{executor, resolver, config.reach(*config.find(primary)), primary.str(),
-                                    config.command_timeout};
-    if (auto alone = co_await wait_for_others(leader, clock, clock.now() + config.command_timeout); !alone)
-        co_return alone;
-    const RebuildRequest request{node, user_and_host(), std::chrono::floor<milliseconds>(clock.wall()), true};
-    std::string text = postgres::rebuild_text(request);
-    const auto kept = co_await server::keep_role_setting(leader, postgres::rebuild_setting, std::move(text));
-    if (!kept) co_return kept;
-    leader.session().close();
-    const auto until = clock.now() + config.command_timeout + config.policy.primary_start_timeout;
-    while (clock.now() < until) {
-        co_await server::pause_for(between_questions);
-        const auto now = co_await server::facts_of(there);
-        if (now && now->started != before->started) {
-            const auto same = co_await server::settings_taken_back(there, *waiting);
-            if (!same) co_return fail(same.error());
-            if (same->empty()) co_return Result<void>{};
-            co_return fail(
-                fmt::format("{} does not start with the new value of {}, and has the old one again", node.str(), *same),
-                "the log of its agent tells why");
-        }
-        there.session().close();
-    }
-    (void)co_await server::keep_role_setting(leader, postgres::rebuild_setting, "");
-    co_return fail(ErrorCode::timeout, node.str() + " was not restarted in time",
-                   "look at the log of its server, and at that of its agent");
-}
 
 Result<CommandResult> rebuild(config::Config config, const RebuildOptions& options) {
     return run_blocking([&](asio::io_context& io) -> asio::awaitable<Result<CommandResult>> {

@@ -1,0 +1,146 @@
+// Restarts a server through its agent, without costing the primary its lease.
+#include "commands/restart.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/asio/this_coro.hpp>
+
+#include "monitor/observer.hpp"
+#include "postgres/role_settings.hpp"
+#include "server/alter_system.hpp"
+
+namespace pgcm::commands {
+namespace {
+
+constexpr milliseconds restart_poll_interval = 500ms;
+
+// Probes the cluster until the condition holds. Returns false after the timeout.
+asio::awaitable<bool> probe_until(const config::Config& config, milliseconds timeout,
+                                  const std::function<bool(const View&)>& condition) {
+    const SystemClock clock;
+    const auto executor = co_await asio::this_coro::executor;
+    monitor::Observer observer(executor, config, clock);
+    for (const auto deadline = clock.now() + timeout; clock.now() < deadline;) {
+        co_await observer.look(false);
+        if (condition(observer.view())) co_return true;
+        co_await server::pause_for(restart_poll_interval);
+    }
+    co_return false;
+}
+
+// While the primary's server stops and starts, its lease rests on the other voters. The lock of a voter that has just
+// returned is still free or in its lock delay: without it, a restart of a few seconds would end in a fence.
+bool other_votes_count(const View& view, const Policy& policy, const NodeName& primary) {
+    int reachable = 0;
+    int counting = 0;
+    for (const auto* voter : view.voters()) {
+        if (voter->node == primary || voter->reach != Reach::accepting) continue;
+        ++reachable;
+        if (voter->vote && voter->vote->holder == primary && !voter->vote->ripens) ++counting;
+    }
+    return counting >= std::min(reachable, majority_of(policy.voters()));
+}
+
+asio::awaitable<Result<void>> wait_for_votes(const config::Config& config, NodeName primary) {
+    if (config.policy.quorum != Quorum::majority) co_return Result<void>{};
+    const std::function condition = [&](const View& view) { return other_votes_count(view, config.policy, primary); };
+    const bool counted = co_await probe_until(config, config.command_timeout + config.policy.lease_ttl, condition);
+    if (counted) co_return Result<void>{};
+    co_return fail(ErrorCode::timeout,
+                   fmt::format("cannot restart the primary {}: too few other votes count for its lease", primary.str()),
+                   "pgcm status");
+}
+
+// The primary stores one request at a time.
+asio::awaitable<Result<void>> wait_for_other_request(server::ServerConnection& primary, milliseconds timeout) {
+    const SystemClock clock;
+    for (const auto deadline = clock.now() + timeout; clock.now() < deadline;) {
+        std::string sql = postgres::read_setting(postgres::rebuild_setting);
+        const auto request = co_await primary.get("read the pending request on", std::move(sql));
+        if (!request) co_return fail(request.error());
+        if (request->rows.empty()) co_return Result<void>{};
+        co_await server::pause_for(restart_poll_interval);
+    }
+    co_return fail(ErrorCode::busy, "another rebuild or restart is in progress", "retry when it has finished");
+}
+
+std::ptrdiff_t streaming_standbys(const View& view) {
+    return std::ranges::count_if(view.servers(), [](const Observation* node) {
+        return node->wal_receiver && node->wal_receiver->status == "streaming";
+    });
+}
+
+}  // namespace
+
+Result<NodeName> primary_for_restart(const View& view, const NodeName& node) {
+    const auto serving = primaries(view, cluster_system(view));
+    if (serving.size() > 1) return many_primaries();
+    if (serving.empty()) return no_primary(view);
+
+    const auto operation = "cannot restart " + node.str();
+    if (const auto pause = pause_of(view); pause && holds(*pause, view))
+        return fail(ErrorCode::refused, operation + ": the cluster is paused (paused)", "pgcm resume");
+    // An agent may not have reconnected yet to a server that was just restarted.
+    const auto has_agent = [&](const Observation* server) { return has_session(*server, agent_session(node)); };
+    if (std::ranges::none_of(view.servers(), has_agent))
+        return fail(ErrorCode::refused, operation + ": its agent is not running (agent_missing)",
+                    "on its host: sudo systemctl start pgcm-watch");
+    return serving.front()->node;
+}
+
+asio::awaitable<Result<void>> restart_server(const config::Config& config, postgres::Resolver& resolver, NodeName node,
+                                             NodeName primary) {
+    const auto executor = co_await asio::this_coro::executor;
+    const SystemClock clock;
+    server::ServerConnection target{executor, resolver, config.reach(*config.find(node)), node.str(),
+                                    config.command_timeout};
+    const auto before = co_await server::facts_of(target);
+    if (!before) co_return fail(before.error());
+    const auto pending = co_await server::waiting_settings(target);
+    if (!pending) co_return fail(pending.error());
+    if (node == primary) (void)co_await target.ask("CHECKPOINT");  // shortens the shutdown
+    target.session().close();
+
+    server::ServerConnection requests{executor, resolver, config.reach(*config.find(primary)), primary.str(),
+                                      config.command_timeout};
+    auto ready = co_await wait_for_other_request(requests, config.command_timeout);
+    // The agent of a standby checks the votes itself.
+    if (ready && node == primary) ready = co_await wait_for_votes(config, primary);
+    if (!ready) co_return ready;
+
+    const RebuildRequest request{node, user_and_host(), std::chrono::floor<milliseconds>(clock.wall()), true};
+    std::string text = postgres::rebuild_text(request);
+    auto stored = co_await server::keep_role_setting(requests, postgres::rebuild_setting, std::move(text));
+    if (!stored) co_return stored;
+    requests.session().close();
+
+    const auto hint = "on " + node.str() + ": journalctl -u pgcm-watch";
+    const auto deadline = clock.now() + config.command_timeout + config.policy.primary_start_timeout;
+    while (clock.now() < deadline) {
+        co_await server::pause_for(restart_poll_interval);
+        const auto now = co_await server::facts_of(target);
+        if (now && now->started != before->started) {
+            const auto reverted = co_await server::settings_taken_back(target, *pending);
+            if (!reverted) co_return fail(reverted.error());
+            if (reverted->empty()) co_return Result<void>{};
+            co_return fail(fmt::format("{} did not start with the new value of {}, and runs with the previous one",
+                                       node.str(), *reverted),
+                           hint);
+        }
+        target.session().close();
+    }
+    (void)co_await server::keep_role_setting(requests, postgres::rebuild_setting, "");
+    co_return fail(ErrorCode::timeout, "the restart of " + node.str() + " timed out", hint);
+}
+
+asio::awaitable<Result<void>> wait_for_replication(const config::Config& config, const View& before) {
+    const std::function condition = [&](const View& view) {
+        return streaming_standbys(view) >= streaming_standbys(before);
+    };
+    const bool resumed = co_await probe_until(config, config.command_timeout, condition);
+    if (resumed) co_return Result<void>{};
+    co_return fail(ErrorCode::timeout, "streaming replication did not resume after the restart", "pgcm status");
+}
+
+}  // namespace pgcm::commands
