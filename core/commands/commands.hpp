@@ -102,8 +102,8 @@ struct Settings {
     OperationReport report;
 };
 
-// Compares the settings of all servers, and changes some everywhere, in the order that standbys need. A setting that a
-// server refuses is changed nowhere. Error: refused, when a node does not answer.
+// Compares the settings of all servers, and changes some everywhere, in the order that standbys need. After a failure
+// or a signal, all changes are rolled back. Error: refused, when a node does not answer.
 Result<Settings> settings(config::Config config, const SettingsRequest& request);
 
 }  // namespace pgcm::commands

@@ -1,89 +1,92 @@
-// `pgcm settings`: where the servers of a cluster differ, and how a setting is changed on all of them.
+// `pgcm settings`: compares the parameters of all servers, and changes them on all servers or on none.
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/algorithm/string/trim.hpp>
-#include <boost/asio/this_coro.hpp>
+#include <boost/asio/signal_set.hpp>
+#include <csignal>
+#include <cstdlib>
 
-#include "commands/shared.hpp"
+#include "commands/node_settings.hpp"
+#include "commands/restart.hpp"
 #include "monitor/observer.hpp"
-#include "os/clock.hpp"
-#include "server/server_connection.hpp"
 
 namespace pgcm::commands {
 namespace {
 
-// What belongs to one host or to its role in the cluster may differ.
-constexpr std::string_view all_settings = R"(SELECT name, pg_catalog.current_setting(name), pending_restart
-  FROM pg_catalog.pg_settings WHERE context <> 'internal'
-    AND source NOT IN ('client', 'session', 'user', 'database', 'database user', 'override')
-    AND name NOT IN ('data_directory', 'config_file', 'hba_file', 'ident_file', 'external_pid_file', 'cluster_name',
-      'listen_addresses', 'port', 'unix_socket_directories', 'log_directory', 'log_filename', 'stats_temp_directory',
-      'primary_conninfo', 'primary_slot_name', 'recovery_min_apply_delay', 'synchronous_standby_names',
-      'synchronized_standby_slots', 'sync_replication_slots', 'hot_standby_feedback', 'wal_retrieve_retry_interval',
-      'tcp_keepalives_count', 'tcp_keepalives_idle', 'tcp_keepalives_interval', 'tcp_user_timeout')
-  ORDER BY name)";
-
-struct Change {
-    std::string name, value;
+// Changes that one node gets together, with at most one restart.
+struct NodeChanges {
+    NodeName node;
+    std::vector<Parameter> changes;
+    bool restart_requested = false;
 };
 
-// Of these each part of the list is a name: as one text it would be a single name with commas in it, and a server that
-// looks for such a library does not start.
-std::string value_of(const Change& change) {
-    constexpr std::string_view lists[] = {"local_preload_libraries",  "search_path",      "session_preload_libraries",
-                                          "shared_preload_libraries", "temp_tablespaces", "unix_socket_directories"};
-    if (std::ranges::find(lists, change.name) == std::end(lists)) return postgres::Session::quote_literal(change.value);
-    std::string parts;
-    for (auto part : postgres::split(change.value, ',')) {
-        boost::trim(part);
-        parts += (parts.empty() ? "" : ", ") + postgres::Session::quote_literal(part);
+Result<std::vector<Parameter>> parse_changes(const std::vector<std::string>& arguments) {
+    std::vector<Parameter> changes;
+    for (const auto& argument : arguments) {
+        auto change = parse_parameter(argument);
+        if (!change) return fail(change.error());
+        if (std::ranges::count(changes, change->name, &Parameter::name) > 0)
+            return fail(ErrorCode::usage, change->name + " is specified more than once");
+        changes.push_back(std::move(*change));
     }
-    return parts;
+    return changes;
 }
 
 class SettingsCommand {
   public:
     SettingsCommand(const config::Config& config, const SettingsRequest& request, asio::io_context& io)
-        : config_(config), request_(request), io_(io), observer_(io.get_executor(), config, clock_) {}
+        : config_(config), request_(request), io_(io), observer_(io.get_executor(), config, clock_), signals_(io) {}
 
     asio::awaitable<Result<Settings>> run() {
-        answer_.report = {"settings", request_.dry_run, {}};
+        const auto changes = parse_changes(request_.changes);
+        if (!changes) co_return fail(changes.error());
+
+        result_.report = {"settings", request_.dry_run, {}};
         co_await observer_.look(false);
-        const auto view = observer_.view();
-        const auto serving = primaries(view, cluster_system(view));
-        if (serving.size() == 1) answer_.nodes.push_back(serving.front()->node);
-        for (const auto* node : view.servers())
-            if (accepts_as(Role::standby, *node)) answer_.nodes.push_back(node->node);
-        if (!request_.changes.empty()) {
-            if (serving.size() > 1) co_return many_primaries();
-            if (answer_.nodes.size() < view.servers().size() || serving.empty())
-                co_return fail(ErrorCode::refused, "not all nodes answer, and a setting is changed on all or on none",
-                               "`pgcm status` tells which; bring them back first");
-        }
+        if (auto found = find_nodes(observer_.view()); !found) co_return fail(found.error());
         if (auto read = co_await compare(); !read) co_return fail(read.error());
-        if (request_.changes.empty()) co_return answer_;
-        if (auto done = co_await change_all(); !done) co_return fail(done.error());
-        if (!request_.dry_run)
-            if (auto read = co_await compare(); !read) co_return fail(read.error());
-        co_return answer_;
+        if (changes->empty()) co_return result_;
+
+        if (request_.agree && !request_.dry_run)
+            if (auto agreed = request_.agree(plan()); !agreed) co_return fail(agreed.error());
+        for (const auto& node : result_.nodes)
+            if (auto ready = co_await at(node).prepare(*changes); !ready) co_return fail(ready.error());
+
+        auto sequence = in_order(*changes);
+        if (auto done = co_await apply_all(sequence); !done) co_return fail(done.error());
+        if (auto read = co_await compare(); !read) co_return fail(read.error());
+        co_return result_;
     }
 
   private:
-    server::ServerConnection& at(const NodeName& node) {
-        auto& there = connections_[node];
-        if (!there)
-            there = std::make_unique<server::ServerConnection>(io_.get_executor(), observer_.resolver(),
-                                                               config_.reach(*config_.find(node)), node.str(),
-                                                               config_.command_timeout);
-        return *there;
+    NodeSettings& at(const NodeName& node) {
+        return nodes_.try_emplace(node, io_.get_executor(), observer_.resolver(), config_, node).first->second;
+    }
+
+    Result<void> find_nodes(const View& view) {
+        const auto serving = primaries(view, cluster_system(view));
+        if (serving.size() == 1) result_.nodes.push_back(serving.front()->node);
+        for (const auto* node : view.servers())
+            if (accepts_as(Role::standby, *node)) result_.nodes.push_back(node->node);
+        if (const auto error = failed_login(view); error && result_.nodes.empty()) return fail(*error);
+        if (request_.changes.empty()) return {};
+
+        if (serving.size() > 1) return many_primaries();
+        if (serving.empty()) return no_primary(view);
+        for (const auto* node : view.servers())
+            if (std::ranges::count(result_.nodes, node->node) == 0)
+                return fail(ErrorCode::refused,
+                            fmt::format("cannot change settings on all nodes: {} is unavailable: {}", node->node.str(),
+                                        node->message),
+                            "pgcm status");
+        return {};
     }
 
     asio::awaitable<Result<void>> compare() {
-        answer_.rows.clear();
+        result_.rows.clear();
         std::map<std::string, SettingRow> all;
-        for (const auto& node : answer_.nodes) {
-            const auto seen = co_await at(node).get("read the settings of", std::string{all_settings});
+        for (const auto& node : result_.nodes) {
+            const auto seen = co_await at(node).read();
             if (!seen) co_return fail(seen.error());
             for (const auto& row : seen->rows) {
                 auto& setting = all[row.at(0).value_or("")];
@@ -93,94 +96,139 @@ class SettingsCommand {
             }
         }
         for (auto& [name, row] : all) {
-            if (row.values.size() < answer_.nodes.size()) continue;  // versions differ, or a role has its own value
-            current_[name] = row.values.front();
+            if (is_node_specific(name)) continue;
+            if (row.values.size() < result_.nodes.size()) continue;  // versions differ, or a role has its own value
+            on_primary_[name] = row.values.front();
             const bool same = std::ranges::count(row.values, row.values[0]) == std::ssize(row.values);
-            if (!same || std::ranges::find(row.waits, true) != row.waits.end()) answer_.rows.push_back(std::move(row));
+            if (!same || std::ranges::find(row.waits, true) != row.waits.end()) result_.rows.push_back(std::move(row));
         }
         co_return Result<void>{};
-    }
-
-    // Of these a standby must not have less than the primary has, or had when it wrote the WAL that is replayed.
-    bool shrinks(const Change& change) const {
-        constexpr std::string_view needed_for_replay[] = {"max_connections", "max_worker_processes", "max_wal_senders",
-                                                          "max_prepared_transactions", "max_locks_per_transaction"};
-        const auto now = current_.find(change.name);
-        return std::ranges::find(needed_for_replay, change.name) != std::end(needed_for_replay) &&
-               now != current_.end() && std::atoi(change.value.c_str()) < std::atoi(now->second.c_str());
-    }
-
-    asio::awaitable<Result<void>> change_all() {
-        std::vector<Change> grow, shrink;
-        for (const auto& text : request_.changes) {
-            const auto equals = text.find('=');
-            Change change{text.substr(0, equals), equals == std::string::npos ? "" : text.substr(equals + 1)};
-            const bool is_name = change.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.") ==
-                                 std::string::npos;  // it stands in a statement as it is
-            if (equals == std::string::npos || change.name.empty() || !is_name)
-                co_return fail(ErrorCode::usage, text + " is not a setting with its value", "write name=value");
-            if (!current_.contains(change.name))
-                co_return fail(ErrorCode::usage, change.name + " is no setting that all nodes can have alike",
-                               "it belongs to one host, pgcm keeps it itself, or there is none of that name");
-            (shrinks(change) ? shrink : grow).push_back(std::move(change));
-        }
-        if (request_.agree && !request_.dry_run)
-            if (auto agreed = request_.agree(plan()); !agreed) co_return fail(agreed.error());
-        const auto primary = answer_.nodes.front();
-        auto primary_last = answer_.nodes;
-        std::rotate(primary_last.begin(), primary_last.begin() + 1, primary_last.end());
-        auto done = co_await change_in_order(grow, primary_last, primary);
-        if (done) done = co_await change_in_order(shrink, answer_.nodes, primary);
-        co_return done;
     }
 
     std::string plan() const {
-        std::string text = "On all nodes will be set:";
+        std::string text = "These settings will be changed on all nodes:";
         for (const auto& change : request_.changes) text += " " + change;
-        return text + (request_.restarts ? ". Servers that need it for that are restarted, the primary too." : ".");
+        return text + (request_.restarts ? ". Servers will be restarted if needed, including the primary." : ".");
     }
 
-    asio::awaitable<Result<void>> change_in_order(std::vector<Change> changes, std::vector<NodeName> nodes,
-                                                  NodeName primary) {
-        for (const auto& node : nodes) {
-            for (const auto& change : changes) {
-                auto done =
-                    co_await step("set", fmt::format("set {} = {} on {}", change.name, change.value, node.str()),
-                                  [&] { return set(node, change); });
-                if (!done) co_return done;
-            }
-            if (!request_.restarts || changes.empty()) continue;
-            if (!request_.dry_run) {
-                const auto waits = co_await at(node).get("ask whether a restart is needed on",
-                                                         "SELECT FROM pg_catalog.pg_settings WHERE pending_restart");
-                if (!waits) co_return fail(waits.error());
-                if (waits->rows.empty()) continue;
-            }
-            at(node).session().close();
-            auto done = co_await step("restart", "restart the server of " + node.str() + ", if it needs that",
-                                      [&] { return restart_server(config_, observer_.resolver(), node, primary); });
+    bool lowers_replay_limit(const Parameter& change) const {
+        const auto current = on_primary_.find(change.name);
+        return limits_replay(change.name) && current != on_primary_.end() &&
+               std::strtod(change.value.c_str(), nullptr) < std::strtod(current->second.c_str(), nullptr);
+    }
+
+    // The standbys come first, so that a bad value does not reach the primary. A lower replay limit is the exception.
+    std::vector<NodeChanges> in_order(const std::vector<Parameter>& changes) const {
+        std::vector<Parameter> lowered;
+        std::vector<Parameter> others;
+        for (const auto& change : changes) (lowers_replay_limit(change) ? lowered : others).push_back(change);
+        auto primary_last = result_.nodes;
+        std::ranges::rotate(primary_last, primary_last.begin() + 1);
+
+        std::vector<NodeChanges> sequence;
+        if (!others.empty())
+            for (const auto& node : primary_last) sequence.push_back({node, others});
+        if (!lowered.empty())
+            for (const auto& node : result_.nodes) sequence.push_back({node, lowered});
+        return sequence;
+    }
+
+    // The first signal starts the rollback after the current node; a second one ends the process.
+    void catch_signals() {
+        signals_.add(SIGINT);
+        signals_.add(SIGTERM);
+        signals_.async_wait([this](const boost::system::error_code& cancelled, int) {
+            if (cancelled) return;
+            interrupted_ = true;
+            signals_.clear();
+        });
+    }
+
+    asio::awaitable<Result<void>> apply_all(std::vector<NodeChanges>& sequence) {
+        catch_signals();
+        auto done = co_await validate_last(sequence);
+        for (auto& part : sequence) {
+            if (done && interrupted_) done = fail(ErrorCode::interrupted, "pgcm settings was interrupted");
+            if (done) done = co_await apply(part);
+        }
+        if (!done) co_await roll_back(sequence, done.error());
+        co_return done;
+    }
+
+    // Finds an invalid value of the second round before the first round restarts the servers. Replay limits have no
+    // effect without a restart, so it is safe to try them.
+    asio::awaitable<Result<void>> validate_last(const std::vector<NodeChanges>& sequence) {
+        const bool two_rounds = sequence.size() > result_.nodes.size();
+        if (!two_rounds || request_.dry_run) co_return Result<void>{};
+
+        const auto& last = sequence.back();
+        for (const auto& change : last.changes)
+            if (auto valid = co_await at(last.node).apply(change); !valid) co_return valid;
+        co_return co_await at(last.node).undo(last.changes);
+    }
+
+    asio::awaitable<Result<void>> apply(NodeChanges& part) {
+        for (const auto& change : part.changes) {
+            auto done =
+                co_await step("set", fmt::format("set {} = {} on {}", change.name, change.value, part.node.str()),
+                              [&] { return at(part.node).apply(change); });
             if (!done) co_return done;
         }
-        co_return Result<void>{};
+        if (!request_.restarts) co_return Result<void>{};
+        co_return co_await restart_if_needed(part);
     }
 
-    asio::awaitable<Result<void>> set(NodeName node, Change change) {
-        auto& there = at(node);
-        std::string sql = fmt::format("ALTER SYSTEM SET {} = {}", change.name, value_of(change));
-        const auto done = co_await there.ask(std::move(sql));
-        if (!done)
-            co_return fail(server::to_error(
-                done.error(), fmt::format("cannot set {} on {}", change.name, node.str()), there.version(),
-                fmt::format("GRANT ALTER SYSTEM ON PARAMETER {} TO pgcm's role", change.name)));
-        auto loaded = co_await there.order("reload", "SELECT pg_catalog.pg_reload_conf()");
-        // pending_restart shows when the server has read the file.
-        co_await server::pause_for(200ms);
-        co_return loaded;
+    asio::awaitable<Result<void>> restart_if_needed(NodeChanges& part) {
+        if (!request_.dry_run) {
+            const auto needed = co_await at(part.node).needs_restart();
+            if (!needed) co_return fail(needed.error());
+            if (!*needed) co_return Result<void>{};
+        }
+        auto what = "restart the server of " + part.node.str() + (request_.dry_run ? ", if needed" : "");
+        co_return co_await step("restart", std::move(what), [&] { return restart(part); });
+    }
+
+    asio::awaitable<Result<void>> restart(NodeChanges& part) {
+        co_await observer_.look(false);
+        const auto before = observer_.view();
+        const auto primary = primary_for_restart(before, part.node);
+        if (!primary) co_return fail(primary.error());
+
+        part.restart_requested = true;
+        at(part.node).disconnect();
+        auto done = co_await restart_server(config_, observer_.resolver(), part.node, *primary);
+        if (done) done = co_await at(part.node).test_logins();
+        if (done) done = co_await wait_for_replication(config_, before);
+        co_return done;
+    }
+
+    // In reverse order, which also keeps the replay limits valid. Adds the outcome to `error`.
+    asio::awaitable<void> roll_back(std::vector<NodeChanges>& sequence, Error& error) {
+        std::string outcome = "; nothing was changed";
+        std::string failures;
+        std::string remedies;
+        for (auto part = sequence.rbegin(); part != sequence.rend(); ++part) {
+            auto& server = at(part->node);
+            if (server.pending_undo(part->changes).empty()) continue;
+
+            outcome = "; all changes were rolled back";
+            auto undone = co_await step("roll_back", "restore the previous settings on " + part->node.str(),
+                                        [&] { return server.undo(part->changes); });
+            if (undone && part->restart_requested) undone = co_await restart_if_needed(*part);
+            if (undone) continue;
+
+            failures += "; the rollback failed: " + undone.error().what;
+            if (const auto sql = server.pending_undo(part->changes); !sql.empty())
+                remedies += fmt::format(" on {}: {}", part->node.str(), sql);
+            if (part->restart_requested) remedies += fmt::format(" pgcm restart {};", part->node.str());
+        }
+        error.what += failures.empty() ? outcome : failures;
+        if (!failures.empty()) error = {ErrorCode::failed, error.what, "run" + remedies};
     }
 
     template <class Work>
     asio::awaitable<Result<void>> step(std::string name, std::string what, Work work) {
-        return run_step(answer_.report, request_.progress, std::move(name), std::move(what), std::move(work));
+        return run_step(result_.report, request_.progress, std::move(name), std::move(what), std::move(work));
     }
 
     const config::Config& config_;
@@ -188,9 +236,11 @@ class SettingsCommand {
     asio::io_context& io_;
     SystemClock clock_;
     monitor::Observer observer_;
-    std::map<NodeName, std::unique_ptr<server::ServerConnection>> connections_;
-    std::map<std::string, std::string> current_;  // on the first node
-    Settings answer_;
+    asio::signal_set signals_;
+    bool interrupted_ = false;
+    std::map<NodeName, NodeSettings> nodes_;
+    std::map<std::string, std::string> on_primary_;
+    Settings result_;
 };
 
 }  // namespace

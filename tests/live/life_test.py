@@ -79,7 +79,7 @@ class Life(Hosts):
         self.sql(p1, "CREATE TABLE mistake AS SELECT 1")
         until("the WAL is there", lambda: self.copy().get("lag_bytes") == 0)
         self.assertEqual(self.sql(p3, "SELECT to_regclass('mistake') IS NULL"), "t")
-        self.assertIn("is not a key of a node", self.agent(p1, "alter p3 delai=1h", 2).err)
+        self.assertIn("expected KEY=VALUE", self.agent(p1, "alter p3 delai=1h", 2).err)
         self.assertIn("p1 is the primary", self.agent(p1, "alter p1 votes=false", 5).err)
         self.assertIn("leads to another server", self.agent(p1, f"alter p1 conninfo='host={p3.address} user=pgcm'", 5).err)
         self.agent(p1, "alter p3 delay=0s")
@@ -96,14 +96,14 @@ class Life(Hosts):
             self.assertEqual([self.sql(node, "SHOW max_connections") for node in self.cluster], 3 * [str(value)])
             self.assertEqual(self.healthy(p1, "p1", "p2", "p3"), "p1")
         self.assertIn("invalid value", self.agent(p2, "settings max_connections=many --yes", 1).err)
-        self.assertIn("no setting that all nodes can have alike", self.agent(p2, "settings port=5433 --yes", 2).err)
+        self.assertIn("specific to each node", self.agent(p2, "settings port=5433 --yes", 2).err)
         self.sql(p1, "GRANT ALTER SYSTEM ON PARAMETER session_preload_libraries TO pgcm")
         self.agent(p2, "settings session_preload_libraries=auto_explain,pg_prewarm --yes")  # as one name it would shut all out
         self.assertEqual(self.sql(p3, "SHOW session_preload_libraries"), "auto_explain, pg_prewarm")
         self.sql(p1, "GRANT ALTER SYSTEM ON PARAMETER shared_preload_libraries TO pgcm")
         # A smaller max_connections goes to the primary first.
         for node, setting, value in (("p2", "shared_preload_libraries", "no_such_library"), ("p1", "max_connections", "2")):
-            self.assertIn(f"{node} does not start with the new value of {setting}, and has the old one again",
+            self.assertIn(f"{node} did not start with the new value of {setting}, and runs with the previous one",
                           self.agent(p1, f"settings {setting}={value} --restart --yes", 1).err)
             self.assertEqual(self.healthy(p1, "p1", "p2", "p3"), "p1")
         self.sql(p3, "ALTER SYSTEM SET work_mem = '5MB'")

@@ -1,0 +1,191 @@
+#include "commands/node_settings.hpp"
+
+#include <fmt/format.h>
+
+#include <boost/asio/this_coro.hpp>
+
+namespace pgcm::commands {
+namespace {
+
+// For a parameter that pgcm's session overrides, reset_val is the server's value; set_config() formats it with a unit.
+constexpr std::string_view server_values_sql = R"(SELECT name,
+    CASE WHEN source <> 'session' THEN pg_catalog.current_setting(name)
+         WHEN unit IS NULL THEN reset_val ELSE pg_catalog.set_config(name, reset_val, true) END, pending_restart
+  FROM pg_catalog.pg_settings WHERE context <> 'internal'
+    AND (pending_restart OR source NOT IN ('client', 'user', 'database', 'database user', 'override')))";
+
+// After a syntax error or an unknown name, a reload applies nothing and the server does not start.
+constexpr std::string_view file_errors_sql = R"(SELECT sourcefile || ':' || sourceline || ': ' || error
+  FROM pg_catalog.pg_file_settings WHERE sourcefile IS NOT NULL AND error <> 'setting could not be applied')";
+
+constexpr std::string_view original_sql = R"(WITH entry AS (
+    SELECT *, sourcefile LIKE '%postgresql.auto.conf' AS auto FROM pg_catalog.pg_file_settings WHERE lower(name) = {0})
+  SELECT (SELECT setting FROM entry WHERE auto ORDER BY seqno DESC LIMIT 1),
+    (SELECT CASE WHEN setting <> '' THEN sourcefile || ':' || sourceline END
+       FROM entry WHERE NOT auto ORDER BY seqno DESC LIMIT 1),
+    CASE WHEN context = 'postmaster' THEN setting END, source
+  FROM pg_catalog.pg_settings WHERE lower(name) = {0})";
+
+postgres::Conninfo remote_conninfo(config::Config config, const NodeName& node) {
+    config.local.reset();
+    return config.reach(*config.find(node));
+}
+
+}  // namespace
+
+NodeSettings::NodeSettings(asio::any_io_executor executor, postgres::Resolver& resolver, const config::Config& config,
+                           const NodeName& node)
+    : resolver_(resolver),
+      timeout_(config.command_timeout),
+      server_(std::move(executor), resolver, config.reach(*config.find(node)), node.str(), timeout_),
+      remote_(remote_conninfo(config, node)) {}
+
+asio::awaitable<Result<postgres::Table>> NodeSettings::read() {
+    return server_.get("read the settings of", std::string{server_values_sql});
+}
+
+asio::awaitable<Result<bool>> NodeSettings::needs_restart() {
+    const auto pending =
+        co_await server_.get("read the settings of", "SELECT FROM pg_catalog.pg_settings WHERE pending_restart");
+    if (!pending) co_return fail(pending.error());
+    co_return !pending->rows.empty();
+}
+
+asio::awaitable<Result<void>> NodeSettings::prepare(const std::vector<Parameter>& changes) {
+    const auto role = co_await server_.get("query", "SELECT pg_catalog.quote_ident(current_user)");
+    if (!role) co_return fail(role.error());
+    role_ = role->single().value_or("");
+
+    if (auto valid = co_await check_files(); !valid) co_return valid;
+    for (const auto& change : changes)
+        if (auto recorded = co_await record_original(change); !recorded) co_return recorded;
+
+    logins_ = {server_.conninfo()};
+    if (remote_.addresses() != server_.conninfo().addresses()) {
+        const auto works = co_await log_in(remote_);
+        if (works) logins_.push_back(remote_);
+    }
+    co_return Result<void>{};
+}
+
+asio::awaitable<Result<void>> NodeSettings::check_files() {
+    std::string sql{file_errors_sql};
+    const auto errors = co_await server_.ask(std::move(sql));
+    if (!errors)
+        co_return fail(server::to_error(
+            errors.error(), "could not read pg_file_settings on " + server_.called(), server_.version(),
+            fmt::format(
+                "GRANT SELECT ON pg_file_settings TO {0}; GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO {0}",
+                role_)));
+    if (const auto error = errors->single())
+        co_return fail(ErrorCode::refused, fmt::format("cannot change settings on {}: {}", server_.called(), *error),
+                       "correct that line first");
+    co_return Result<void>{};
+}
+
+asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& change) {
+    auto sql = fmt::format(original_sql, postgres::Session::quote_literal(change.name));
+    const auto found = co_await server_.get("read the settings of", std::move(sql));
+    if (!found) co_return fail(found.error());
+    const auto operation = fmt::format("cannot set {} on {}: ", change.name, server_.called());
+    if (found->rows.empty())
+        co_return fail(ErrorCode::usage, operation + "unrecognized configuration parameter",
+                       "SELECT name FROM pg_settings");
+
+    const auto& row = found->rows.front();
+    const auto& in_auto_conf = row.at(0);
+    const auto& other_file = row.at(1);
+    const auto& running = row.at(2);
+    if (row.at(3) == "command line")
+        co_return fail(ErrorCode::refused, operation + "the server's command line overrides it",
+                       "remove it from the command that starts the server");
+
+    const Parameter before{change.name, in_auto_conf.value_or("")};
+    const bool needs_empty_list = is_empty_library_list(change) || (in_auto_conf && is_empty_library_list(before));
+    if (needs_empty_list && other_file)
+        co_return fail(ErrorCode::refused,
+                       operation + "ALTER SYSTEM cannot override " + *other_file + " with an empty list",
+                       "remove that line, then repeat the command");
+
+    auto& original = originals_[change.name];
+    original.restore_file = reset_statement(change.name);
+    // An invalid list is not restored: the server could not use it.
+    if (in_auto_conf) original.restore_file = set_statement(before).value_or(original.restore_file);
+    if (running) original.restore_running = set_statement({change.name, *running}).value_or("");
+    co_return Result<void>{};
+}
+
+asio::awaitable<Result<void>> NodeSettings::apply(const Parameter& change) {
+    auto sql = set_statement(change).value();
+    const auto written = co_await server_.ask(std::move(sql));
+    // Without an answer, the statement may have been executed.
+    originals_.at(change.name).changed = written || written.error().reach != Reach::accepting;
+    if (!written)
+        co_return fail(server::to_error(
+            written.error(), fmt::format("could not set {} on {}", change.name, server_.called()), server_.version(),
+            fmt::format("GRANT ALTER SYSTEM ON PARAMETER {} TO {}", change.name, role_)));
+
+    if (auto reloaded = co_await reload(); !reloaded) co_return reloaded;
+    auto login = co_await test_logins();
+    if (!login) login.error().what.insert(0, fmt::format("with the new value of {}, ", change.name));
+    co_return login;
+}
+
+asio::awaitable<Result<void>> NodeSettings::undo(const std::vector<Parameter>& changes) {
+    (void)co_await server_.ask("SELECT 1");  // closes a session that has died, so that the next statement reconnects
+    for (const auto& change : changes) {
+        auto& original = originals_.at(change.name);
+        if (!original.changed) continue;
+
+        // The server clears pending_restart only when it reads the running value from a file.
+        if (!original.restore_running.empty()) {
+            const auto written = co_await server_.ask(original.restore_running);
+            if (written) (void)co_await reload();
+        }
+        auto restored = co_await server_.order("restore the settings of", original.restore_file);
+        if (restored) restored = co_await reload();
+        if (!restored) co_return restored;
+        original.changed = false;
+    }
+    co_return Result<void>{};
+}
+
+std::string NodeSettings::pending_undo(const std::vector<Parameter>& changes) const {
+    std::string sql;
+    for (const auto& change : changes)
+        if (const auto& original = originals_.at(change.name); original.changed) sql += original.restore_file + "; ";
+    return sql.empty() ? sql : sql + "SELECT pg_reload_conf();";
+}
+
+// The postmaster reads the files before it signals our backend, so every later login has the new values.
+asio::awaitable<Result<void>> NodeSettings::reload() {
+    const std::string load_time = "SELECT pg_catalog.date_part('epoch', pg_catalog.pg_conf_load_time())";
+    const auto before = co_await server_.get("reload", load_time + ", pg_catalog.pg_reload_conf()");
+    if (!before) co_return fail(before.error());
+
+    const SystemClock clock;
+    for (const auto deadline = clock.now() + timeout_; clock.now() < deadline;) {
+        co_await server::pause_for(20ms);
+        const auto after = co_await server_.get("reload", load_time);
+        if (!after) co_return fail(after.error());
+        if (after->single() != before->single()) co_return Result<void>{};
+    }
+    co_return fail(ErrorCode::timeout, server_.called() + " did not reload its configuration in time",
+                   "check the server log");
+}
+
+asio::awaitable<Result<void>> NodeSettings::test_logins() {
+    for (const auto& conninfo : logins_)
+        if (auto login = co_await log_in(conninfo); !login) co_return login;
+    co_return Result<void>{};
+}
+
+asio::awaitable<Result<void>> NodeSettings::log_in(postgres::Conninfo conninfo) {
+    postgres::Session session(co_await asio::this_coro::executor, resolver_);
+    const auto timeout = std::min<milliseconds>(timeout_, 10s);
+    const auto opened = co_await server::log_in(session, std::move(conninfo), timeout);
+    if (!opened) co_return fail(postgres::to_error(opened.error(), "could not log in to " + server_.called()));
+    co_return Result<void>{};
+}
+
+}  // namespace pgcm::commands

@@ -1,0 +1,56 @@
+#pragma once
+// Reads, changes and restores the configuration parameters of one server.
+#include <map>
+#include <string>
+#include <vector>
+
+#include "commands/parameter.hpp"
+#include "commands/shared.hpp"
+#include "server/server_connection.hpp"
+
+namespace pgcm::commands {
+
+// Its session stays open, so that it can undo a change that makes new logins fail.
+class NodeSettings {
+  public:
+    NodeSettings(asio::any_io_executor executor, postgres::Resolver& resolver, const config::Config& config,
+                 const NodeName& node);
+
+    // Rows of name, value and pending_restart.
+    asio::awaitable<Result<postgres::Table>> read();
+    asio::awaitable<Result<bool>> needs_restart();
+
+    // Checks that these changes can take effect, and records how to undo them. Changes nothing.
+    asio::awaitable<Result<void>> prepare(const std::vector<Parameter>& changes);
+    // ALTER SYSTEM, a reload and a test login.
+    asio::awaitable<Result<void>> apply(const Parameter& change);
+    // Restores postgresql.auto.conf for those of the changes that were applied, and reloads.
+    asio::awaitable<Result<void>> undo(const std::vector<Parameter>& changes);
+    // The statements that undo() has still to run.
+    std::string pending_undo(const std::vector<Parameter>& changes) const;
+
+    asio::awaitable<Result<void>> test_logins();
+    void disconnect() { server_.session().close(); }
+
+  private:
+    struct Original {
+        std::string restore_file;     // SQL
+        std::string restore_running;  // SQL; only for a parameter that needs a restart
+        bool changed = false;
+    };
+
+    asio::awaitable<Result<void>> check_files();
+    asio::awaitable<Result<void>> record_original(const Parameter& change);
+    asio::awaitable<Result<void>> reload();
+    asio::awaitable<Result<void>> log_in(postgres::Conninfo conninfo);
+
+    postgres::Resolver& resolver_;
+    milliseconds timeout_;
+    server::ServerConnection server_;
+    postgres::Conninfo remote_;               // as the other hosts connect
+    std::vector<postgres::Conninfo> logins_;  // that worked before the change
+    std::string role_;                        // quoted
+    std::map<std::string, Original> originals_;
+};
+
+}  // namespace pgcm::commands
