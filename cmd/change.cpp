@@ -49,8 +49,8 @@ Result<int> carry_out(const Change& change, const Options& options) {
     const auto target = node_named(change.to, *config);
     if (!target) return fail(target.error());
     if (*target && *target == config->local)
-        return fail(ErrorCode::usage, "--to: " + (*target)->str() + " is this node itself",
-                    "name the primary that it is to follow, or leave --to out");
+        return fail(ErrorCode::usage, "--to: " + (*target)->str() + " is the local node",
+                    "specify the primary, or omit --to");
     auto request = change.request;
     request.to = *target;
     request.dry_run = change.flags.dry_run;
@@ -166,19 +166,19 @@ Result<int> change_members(const config::Config& config, commands::MembersReques
 }
 
 Command add_promote(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("promote", "Make the local standby primary, after the safety rules");
+    auto* command = app.add_subcommand("promote", "Promote the local standby if the safety checks pass");
     auto change = change_of(ActionKind::promote);
     auto& request = change->request;
-    auto* force =
-        command->add_flag("--force", request.force, "Override the rules that speak against it; they are named");
-    command->add_option("--why", request.why, "Why it is forced, for the journal")->type_name("TEXT")->needs(force);
+    auto* force = command->add_flag("--force", request.force, "Override failed safety checks, and list them");
+    command->add_option("--why", request.why, "Reason for --force, recorded in the history")
+        ->type_name("TEXT")
+        ->needs(force);
     change->flags.add_to(*command, true);
     return {command, [=, &options] { return carry_out(*change, options); }};
 }
 
 Command add_demote(CLI::App& app, Options& options) {
-    auto* command =
-        app.add_subcommand("demote", "Rebuild the local server, mostly a second primary, as a standby of the primary");
+    auto* command = app.add_subcommand("demote", "Turn the local server into a standby of the primary");
     auto change = change_of(ActionKind::rejoin);
     add_upstream(*command, *change);
     add_choice<server::Method>(*command, "--method", change->request.method,
@@ -187,7 +187,7 @@ Command add_demote(CLI::App& app, Options& options) {
                                 {"basebackup", server::Method::basebackup},
                                 {"pgbackrest", server::Method::pgbackrest},
                                 {"barman", server::Method::barman}},
-                               "auto (as rejoin.methods says), rewind, basebackup, pgbackrest or barman")
+                               "auto (uses rejoin.methods), rewind, basebackup, pgbackrest or barman")
         ->type_name("METHOD");
     change->flags.add_to(*command, true);
     return {command, [=, &options] { return carry_out(*change, options); }};
@@ -210,10 +210,10 @@ Command add_sync_standby(CLI::App& app, Options& options) {
 }
 
 Command add_rebuild(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("rebuild", "Copy a standby anew from the primary");
+    auto* command = app.add_subcommand("rebuild", "Re-clone a standby from the primary");
     auto node = std::make_shared<std::string>();
     auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("node", *node, "Which one")->type_name("NODE")->required();
+    command->add_option("node", *node, "Node name")->type_name("NODE")->required();
     flags->add_to(*command, true);
     return {command, [=, &options] { return rebuild(*node, false, *flags, options); }};
 }
@@ -222,7 +222,7 @@ Command add_restart(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("restart", "Restart the server of a node");
     auto node = std::make_shared<std::string>();
     auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("node", *node, "Which one")->type_name("NODE")->required();
+    command->add_option("node", *node, "Node name")->type_name("NODE")->required();
     flags->add_to(*command, true);
     return {command, [=, &options] { return rebuild(*node, true, *flags, options); }};
 }
@@ -231,35 +231,34 @@ Command add_settings(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("settings", "Compare the settings of all servers, or change them everywhere");
     auto request = std::make_shared<commands::SettingsRequest>();
     auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("changes", request->changes, "What to set on all nodes")->type_name("SETTING=VALUE");
-    command->add_flag("--restart", request->restarts, "Restart the servers that need it for a change");
+    command->add_option("changes", request->changes, "Parameters to set on all nodes")->type_name("SETTING=VALUE");
+    command->add_flag("--restart", request->restarts, "Restart the servers one at a time if a parameter requires it");
     flags->add_to(*command, true);
     return {command, [=, &options] { return settings(*request, *flags, options); }};
 }
 
 Command add_switchover(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("switchover", "Make another node primary, by plan: nothing is lost");
+    auto* command = app.add_subcommand("switchover", "Switch the primary role to a standby without data loss");
     auto to = std::make_shared<std::optional<std::string>>();
     auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("--to", *to, "The standby that takes over; the best one where it is left out")
-        ->type_name("NODE");
+    command->add_option("--to", *to, "The standby to promote (default: the best candidate)")->type_name("NODE");
     flags->add_to(*command, true);
     return {command, [=, &options] { return switch_over(*to, *flags, options); }};
 }
 
 Command add_pause(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("pause", "Let no agent of the cluster start, stop, promote or demote anything");
+    auto* command = app.add_subcommand("pause", "Pause automatic failover, starts and stops on all nodes");
     auto request = std::make_shared<commands::PauseRequest>();
     auto lasts = std::make_shared<std::optional<std::string>>();
     auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("--why", request->why, "Why, for everybody who looks")->type_name("TEXT");
+    command->add_option("--why", request->why, "Reason, shown by pgcm status")->type_name("TEXT");
     command->add_option("--for", *lasts, "End the pause after this time, e.g. 30m")->type_name("DURATION");
     flags->add_to(*command, false);
     return {command, [=, &options] { return pause(*request, *lasts, *flags, options); }};
 }
 
 Command add_resume(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("resume", "End a pause");
+    auto* command = app.add_subcommand("resume", "Resume automatic failover");
     auto flags = std::make_shared<ChangeOptions>();
     flags->add_to(*command, false);
     return {command, [=, &options] { return pause({.ends = true}, std::nullopt, *flags, options); }};

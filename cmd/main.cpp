@@ -16,16 +16,15 @@ namespace {
 
 void add_global_flags(CLI::App& app, Options& options) {
     app.add_option("-c,--config", options.config_file, "Configuration file")->type_name("FILE");
-    app.add_flag("--json", options.json, "Print JSON, at a terminal too");
-    app.add_flag("--table", options.table, "Print for people, in a pipe too");
-    app.add_flag("-v,--verbose", options.verbosity, "Say more on standard error; twice: still more");
-    app.add_flag("-q,--quiet", options.quiet, "Say nothing on standard error but errors");
+    app.add_flag("--json", options.json, "Print JSON, even at a terminal");
+    app.add_flag("--table", options.table, "Print tables and text, even to a pipe");
+    app.add_flag("-v,--verbose", options.verbosity, "Log more detail to standard error; may be repeated");
+    app.add_flag("-q,--quiet", options.quiet, "Log only errors");
     add_choice<Color>(app, "--color", options.color,
                       {{"auto", Color::automatic}, {"always", Color::always}, {"never", Color::never}},
                       "Colour: auto, always or never")
         ->type_name("WHEN");
-    app.add_option("--timeout", options.timeout, "Longest wait for a node, or for a step of a change, e.g. 30s")
-        ->type_name("DURATION");
+    app.add_option("--timeout", options.timeout, "Timeout for each node or step, e.g. 30s")->type_name("DURATION");
 }
 
 int report(const Error& error, const Options& options) {
@@ -72,13 +71,13 @@ int run(int argc, char** argv) {
         return end_of_parsing(app, error);
     }
     if (options.json && options.table)
-        return report({ErrorCode::usage, "--json and --table contradict each other", "give one of them"}, {});
+        return report({ErrorCode::usage, "--json and --table cannot be used together", "omit one of them"}, {});
     for (const auto& command : commands) {
         if (!command.app->parsed()) continue;
         const auto code = command.run();
         return code ? *code : report(code.error(), options);
     }
-    return report({ErrorCode::usage, "no command is given", "pgcm --help lists the commands"}, {});
+    return report({ErrorCode::usage, "no command specified", "pgcm --help lists the commands"}, {});
 }
 
 }  // namespace

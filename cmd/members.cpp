@@ -28,17 +28,17 @@ Command add_alter(CLI::App& app, Options& options) {
     auto node = std::make_shared<std::string>();
     auto keys = std::make_shared<std::vector<std::string>>();
     auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("node", *node, "Which one")->type_name("NODE")->required();
-    command->add_option("keys", *keys, "As [[node]] has them, e.g. priority=200")->type_name("KEY=VALUE")->required();
+    command->add_option("node", *node, "Node name")->type_name("NODE")->required();
+    command->add_option("keys", *keys, "Keys of [[node]], e.g. priority=200")->type_name("KEY=VALUE")->required();
     flags->add_to(*command, false);
     return {command, [=, &options] { return alter(*node, *keys, *flags, options); }};
 }
 
 Command add_remove(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("remove", "Take a node out of the cluster");
+    auto* command = app.add_subcommand("remove", "Remove a node from the cluster");
     auto node = std::make_shared<std::string>();
     auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("node", *node, "Which one")->type_name("NODE")->required();
+    command->add_option("node", *node, "Node name")->type_name("NODE")->required();
     flags->add_to(*command, true);
     return {command, [=, &options] { return remove(*node, *flags, options); }};
 }

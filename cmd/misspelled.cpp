@@ -67,18 +67,18 @@ Error unexpected(const CLI::App& app, const CLI::App* command) {
     if (word.starts_with("-")) {
         const auto flags = flags_of(command);
         if (has(flags, word))
-            return {ErrorCode::usage, fmt::format("{} stands before its command", word),
+            return {ErrorCode::usage, fmt::format("option {} must follow its command", word),
                     fmt::format("write {} {}", name, word)};
         return {ErrorCode::usage, fmt::format("{} has no flag {}{}", name, word, nearest(word, flags)),
-                name + " --help tells what it takes"};
+                name + " --help"};
     }
     if (const auto parts = parts_of(command); !parts.empty())
         return {ErrorCode::usage, fmt::format("{} has no command \"{}\"{}", name, word, nearest(word, parts)),
                 name + " --help lists them"};
     if (has(flags_of(command), "--to"))
         return {ErrorCode::usage, fmt::format("{} does not take \"{}\"", name, word),
-                fmt::format("a node is named so: {} --to {}", name, word)};
-    return {ErrorCode::usage, fmt::format("{} does not take \"{}\"", name, word), name + " --help tells what it takes"};
+                fmt::format("{} --to {}", name, word)};
+    return {ErrorCode::usage, fmt::format("{} does not take \"{}\"", name, word), name + " --help"};
 }
 
 }  // namespace
@@ -89,7 +89,7 @@ Error misspelled(const CLI::App& app, const CLI::ParseError& found) {
     if (dynamic_cast<const CLI::ExtrasError*>(&found) != nullptr) return unexpected(app, command);
 
     const std::string what = found.what();
-    Error error{ErrorCode::usage, what, name_of(command) + " --help tells what it takes"};
+    Error error{ErrorCode::usage, what, name_of(command) + " --help"};
     const auto flag = what.substr(0, what.find(':'));
     // "--to: 1 required NODE missing", "Could not convert: --explain = x".
     if (dynamic_cast<const CLI::ArgumentMismatch*>(&found) != nullptr && what.ends_with(" missing")) {

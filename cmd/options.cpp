@@ -26,10 +26,11 @@ Result<config::Config> Options::configuration(bool needs_local) const {
     auto config = config::load(*path);
     if (!config && config.error().hint.empty()) config.error().hint = "pgcm.toml(5) describes the file";
     if (config && needs_local && !config->local && config->policy.members != Edition{})
-        return fail(ErrorCode::refused, "this host is no member of the cluster any more",
-                    config::members_path(config->state_dir) + " has the members; `pgcm join HOST` makes it one again");
+        return fail(ErrorCode::refused, "this host is no longer a member of the cluster",
+                    config::members_path(config->state_dir) +
+                        " lists the members; run `pgcm join HOST` to add this host again");
     if (config && needs_local && !config->local)
-        return fail(ErrorCode::usage, config->path + ": cluster.local is not set, and this host's name is not a node's",
+        return fail(ErrorCode::usage, config->path + ": cluster.local is not set, and the host name matches no node",
                     "set cluster.local, or $PGCM_NODE");
     return config;
 }
@@ -57,20 +58,21 @@ Result<milliseconds> Options::deadline(milliseconds fallback) const {
 Result<milliseconds> duration_of(const std::string& flag, const std::string& text) {
     auto parsed = config::parse_duration(text);
     if (!parsed) return fail(ErrorCode::usage, flag + ": " + parsed.error().what, parsed.error().hint);
-    if (*parsed <= milliseconds{0}) return fail(ErrorCode::usage, flag + " must be more than nothing");
+    if (*parsed <= milliseconds{0}) return fail(ErrorCode::usage, flag + " must be greater than zero");
     return *parsed;
 }
 
 void ChangeOptions::add_to(CLI::App& command, bool with_question) {
     asks = with_question;
-    command.add_flag("-n,--dry-run", dry_run, "Decide and report the same, but do nothing");
-    if (asks) command.add_flag("-y,--yes", yes, "Do not ask");
+    command.add_flag("-n,--dry-run", dry_run, "Show what would be done, without changing anything");
+    if (asks) command.add_flag("-y,--yes", yes, "Do not prompt for confirmation");
 }
 
 Result<void> ChangeOptions::confirm(const Options& options, const std::string& plan) const {
     if (dry_run || yes) return {};
     if (!at_terminal(Stream::input) || !at_terminal(Stream::errors))
-        return fail(ErrorCode::usage, "there is no terminal to ask at", "say --yes, or look first with --dry-run");
+        return fail(ErrorCode::usage, "cannot prompt for confirmation without a terminal",
+                    "use --yes to confirm, or --dry-run to see the steps");
     if (!options.quiet) std::cerr << plan << "\n";
     std::cerr << "Go on? [y/N] " << std::flush;
     std::string answer;
@@ -84,7 +86,7 @@ std::string names_of(const config::Config& config, bool witnesses) {
     for (const auto& node : config.nodes) names += (names.empty() ? "" : ", ") + node.name.str();
     if (witnesses)
         for (const auto& witness : config.witnesses) names += ", " + witness.name.str();
-    return "there are " + names;
+    return "valid names: " + names;
 }
 
 Result<int> print(const std::string& text, int code) {

@@ -98,7 +98,7 @@ Result<int> record_guard_stop(const std::string& state_dir, const std::string& n
 Result<void> act_as_agent_user(const config::Config& config);
 void use_server_passwords(const config::Config& config);
 
-// "there are p1, p2": for a hint.
+// "valid names: p1, p2": for a hint.
 std::string names_of(const config::Config& config, bool witnesses);
 
 // More than nothing. Error: usage, naming the flag.

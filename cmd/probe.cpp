@@ -40,10 +40,11 @@ Result<int> run(const ProbeFlags& flags, const Options& options) {
 }  // namespace
 
 Command add_probe(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("probe", "Look at the nodes side by side and print what they show");
+    auto* command = app.add_subcommand("probe", "Probe the nodes and print their state");
     auto flags = std::make_shared<ProbeFlags>();
     command->add_option("NODE", flags->nodes, "Only these nodes or witnesses")->type_name("");
-    command->add_flag("-i,--inventory", flags->inventory, "Add the costly figures: database size, pg_wal, slots");
+    command->add_flag("-i,--inventory", flags->inventory,
+                      "Include sizes of databases, pg_wal and replication slots (slower)");
     return {command, [flags, &options] { return run(*flags, options); }};
 }
 

@@ -70,7 +70,7 @@ class Show {
         const auto size = std::filesystem::file_size(path, error);
         std::ifstream file(path, std::ios::binary);
         if (error || !file) {
-            screen_.without_agent = "the journal of the agent on this host cannot be read: " + path;
+            screen_.without_agent = "could not read the journal of the local agent: " + path;
             return;
         }
         screen_.without_agent.clear();
@@ -207,7 +207,7 @@ Result<int> keep_showing(const config::Config& config, const StatusFlags& flags,
 
 Result<int> run(const StatusFlags& flags, const Options& options) {
     if (flags.saved && flags.watch)
-        return fail(ErrorCode::usage, "--view and --watch contradict each other", "a saved view does not change");
+        return fail(ErrorCode::usage, "--view and --watch cannot be used together", "omit --watch");
     if (flags.saved) {
         const auto saved = read_saved(*flags.saved, options);
         if (!saved) return fail(saved.error());
@@ -227,12 +227,13 @@ Result<int> run(const StatusFlags& flags, const Options& options) {
 }  // namespace
 
 Command add_status(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("status", "Say who is primary, who follows, what lags and what is wrong");
+    auto* command = app.add_subcommand("status", "Show the primary, the standbys, replication lag and alerts");
     auto flags = std::make_shared<StatusFlags>();
     command->add_option("--view", flags->saved, "Assess a saved view; - is standard input")->type_name("FILE");
-    command->add_flag("-w,--watch", flags->watch, "Look again every scan_period: a live screen at a terminal");
-    command->add_flag("-i,--inventory", flags->inventory, "Add the costly figures: database size, pg_wal, slots");
-    command->add_flag("--plugin", flags->plugin, "One line and the exit codes of monitoring plugins (0, 1, 2, 3)");
+    command->add_flag("-w,--watch", flags->watch, "Refresh every scan_period: a live screen at a terminal");
+    command->add_flag("-i,--inventory", flags->inventory,
+                      "Include sizes of databases, pg_wal and replication slots (slower)");
+    command->add_flag("--plugin", flags->plugin, "Use the output and exit codes of Nagios plugins (0, 1, 2, 3)");
     return {command, [flags, &options]() -> Result<int> {
                 auto code = run(*flags, options);
                 if (code || !flags->plugin) return code;

@@ -33,11 +33,10 @@ Result<int> watch(const Options& options, const WatchFlags& flags) {
 }
 
 Command add_watch(CLI::App& app, Options& options) {
-    auto* command =
-        app.add_subcommand("watch", "Run the agent: look, decide and act in a loop, beside each database server");
+    auto* command = app.add_subcommand("watch", "Run the failover agent for the local node");
     auto once = std::make_shared<bool>(false);
     auto change = std::make_shared<ChangeOptions>();
-    command->add_flag("--once", *once, "One turn, for cron and timers");
+    command->add_flag("--once", *once, "Run one iteration, for cron and timers");
     change->add_to(*command, false);
     return {command, [=, &options] { return watch(options, {*once, change->dry_run}); }};
 }

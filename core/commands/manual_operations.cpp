@@ -99,7 +99,7 @@ class Command {
         answer_.reasons.push_back(why);
         if (request_.force) co_return Result<void>{};
         co_return fail(ErrorCode::refused, answer_.action + ": " + told(why),
-                       "settle what the hook names, or override it with --force");
+                       "resolve what the hook reports, or override it with --force");
     }
 
     std::optional<NodeName> target() const { return request_.to ? request_.to : failover::other_primary(answer_.view); }
@@ -116,13 +116,13 @@ class Command {
         }
         if (!primaries.empty())
             return fail(ErrorCode::refused, "more than one other node is primary: " + primaries,
-                        "name the one that stays with --to NODE");
+                        "specify the primary to keep with --to NODE");
         const auto* local = answer_.view.find(*config_.local);
         if (local != nullptr && accepts_as(Role::primary, *local))
             return fail(ErrorCode::refused, config_.local->str() + " is the only primary, so there is none to follow",
                         "pgcm switchover makes another node primary");
-        return fail(ErrorCode::refused, "no other node is an accepting primary: " + others,
-                    "bring the primary back, or promote a standby (pgcm elect tells which)");
+        return fail(ErrorCode::refused, "no other primary accepts connections: " + others,
+                    "start the primary, or promote the standby that `pgcm elect` shows");
     }
 
     State known() const { return agent::load_state(config_.state_dir, boot_id()).state; }
@@ -141,7 +141,7 @@ class Command {
         const auto what = (request_.kind == ActionKind::rejoin ? "demote" : answer_.action) + ": " + told(standing);
         const auto serving = primaries(view, cluster_system(view));
         if (request_.kind == ActionKind::promote && serving.size() == 1 && serving.front()->node == to)
-            return fail(ErrorCode::refused, what, "nothing is to be done");
+            return fail(ErrorCode::refused, what, "no action is needed");
         const bool helpless = std::any_of(answer_.reasons.begin(), answer_.reasons.end(),
                                           [](const Reason& reason) { return failover::is_impossible(reason.rule); });
         // Nobody else would do it.
@@ -150,9 +150,9 @@ class Command {
         return fail(ErrorCode::refused, what,
                     leased     ? "set failover.mode = \"auto\" here and reload the agent, which then "
                                  "promotes with the lease; --force overrides these rules"
-                    : helpless ? "this cannot be forced; solve the named problem first"
+                    : helpless ? "this cannot be forced; see `pgcm status`"
                     : request_.kind == ActionKind::promote ? "--force overrides these rules"
-                                                           : "solve the named problem first");
+                                                           : "resolve this first; see `pgcm status`");
     }
 
     // A standby that streams from the primary is what demote makes. With a method a person asks for more.
@@ -164,8 +164,7 @@ class Command {
                           !diverged(local, primary).value_or(true);
         if (!well) return false;
         const auto step = step_of("prove_streaming", fmt::format("make {} a standby of {}", local.node.str(), to.str()),
-                                  StepState::skipped,
-                                  "it streams from it already, and needs nothing; --method basebackup clones it anew");
+                                  StepState::skipped, "already streaming; use --method basebackup to re-clone it");
         answer_.report = {"rejoin", request_.dry_run, {step}};
         if (request_.progress) request_.progress(step);
         return true;
@@ -177,7 +176,7 @@ class Command {
         if (auto agreed = request_.agree(plan(to)); !agreed || answer_.reasons.empty()) return agreed;
         return request_.agree(
             fmt::format("{} rule{} overridden; acknowledged commits may be lost, and two primaries may "
-                        "come of it. Once more:",
+                        "result. Confirm again:",
                         answer_.reasons.size(), answer_.reasons.size() == 1 ? " is" : "s are"));
     }
 
@@ -199,7 +198,7 @@ class Command {
                           : request_.method == server::Method::basebackup
                               ? cloned
                               : "kept where a new upstream is enough, else rewound, or " + cloned;
-        return fmt::format("\nIts data directory {} is {}.\nWhat it has written and {} has not is lost.",
+        return fmt::format("\nIts data directory {} is {}.\nTransactions that {} has not received are lost.",
                            server.data_dir, what, to.str());
     }
 
@@ -248,7 +247,7 @@ class Command {
         answer_.action = "set synchronous_standby_names";
         if (auto error = failed_login(answer_.view)) co_return fail(std::move(*error));
         if (!accepts_as(Role::primary, *local))
-            co_return fail(ErrorCode::refused, config_.local->str() + " is no accepting primary (not_primary)",
+            co_return fail(ErrorCode::refused, config_.local->str() + " is not a running primary (not_primary)",
                            "run it on the primary's host");
         // Whoever calls this by hand does not wait for degrade_after.
         State state;
@@ -313,8 +312,8 @@ Result<CommandResult> by_hand(config::Config config, const Request& request) {
         io, command.run(),
         asio::bind_cancellation_slot(cancel.slot(), [&](const std::exception_ptr& bug, Result<CommandResult> done) {
             if (bug && interrupted == 0) std::rethrow_exception(bug);
-            answer =
-                bug ? fail(ErrorCode::interrupted, "interrupted; watch goes on with what was begun") : std::move(done);
+            answer = bug ? fail(ErrorCode::interrupted, "interrupted; the agent will continue the operation")
+                         : std::move(done);
             signals.cancel();
         }));
     io.run();

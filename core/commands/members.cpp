@@ -71,7 +71,7 @@ class MembersCommand {
         const auto told = co_await node.get("read the members on", postgres::read_setting(postgres::members_setting));
         if (!told) co_return fail(told.error());
         const auto members = config::read_setting(told->single().value_or(""));
-        if (!members) co_return fail("the list of members on " + newest->node.str() + " makes no sense");
+        if (!members) co_return fail("could not parse the membership stored on " + newest->node.str());
         auto config = by_list(*members);
         if (!config) co_return fail(config.error());
         work_by(std::move(*config));
@@ -87,7 +87,7 @@ class MembersCommand {
         const bool moves = after->conninfo.str() != before->conninfo.str();
         const bool moves_here = config::local_reach(*after).str() != config::local_reach(*before).str();
         if (moves_here && !moves && config_.local != node_)
-            co_return fail(ErrorCode::refused, "local_conninfo can be tried on the host of " + node_.str() + " alone",
+            co_return fail(ErrorCode::refused, "local_conninfo can be verified only on the host of " + node_.str(),
                            "run this command there");
         server::ServerConnection known{io_.get_executor(), resolver_, config_.reach(*before), node_.str(),
                                        config_.command_timeout};
@@ -173,10 +173,10 @@ class MembersCommand {
         std::string text = node_.str();
         if (request_.removes)
             text +=
-                " will be no member of the cluster any more. Its agent ends, its replication slot is dropped, and "
+                " will be removed from the cluster. Its agent exits, its replication slot is dropped, and "
                 "its data directory stays as it is.";
         else
-            text += adds_ ? " will be a member of the cluster." : " will have other settings.";
+            text += adds_ ? " will be a member of the cluster." : " will be reconfigured.";
         if (next.policy.quorum != config_.policy.quorum)
             text += fmt::format("\nfailover.quorum will be \"{}\", and is \"{}\" now.", name_of(next.policy.quorum),
                                 name_of(config_.policy.quorum));
@@ -192,10 +192,10 @@ class MembersCommand {
     asio::awaitable<Result<void>> take_turn(server::ServerConnection& primary) {
         std::string sql = fmt::format("SELECT pg_catalog.pg_try_advisory_lock({}, {})",
                                       postgres::lock_keys(config_.cluster).turn_class, members_object);
-        const auto taken = co_await primary.get("lock the list of members on", std::move(sql));
+        const auto taken = co_await primary.get("lock the membership on", std::move(sql));
         if (!taken) co_return fail(taken.error());
         if (taken->single() == "t") co_return Result<void>{};
-        co_return fail(ErrorCode::busy, "another pgcm changes the members of the cluster", "try again when it is done");
+        co_return fail(ErrorCode::busy, "another membership change is in progress", "try again when it is done");
     }
 
     using Against = std::string (*)(const View&, const Policy&);
@@ -212,8 +212,8 @@ class MembersCommand {
             since = why.empty() ? std::optional(since.value_or(now)) : std::nullopt;
             if (since && now - *since >= lasts) co_return Result<void>{};
             if (!since && now >= until)
-                co_return fail(ErrorCode::timeout, "the list of members cannot be changed yet: " + why,
-                               "`pgcm status` tells more; then try again");
+                co_return fail(ErrorCode::timeout, "cannot change the membership yet: " + why,
+                               "check `pgcm status`, then retry");
             co_await server::pause_for(between_looks);
         }
     }
@@ -279,8 +279,8 @@ class MembersCommand {
             if (from && have_it >= (names ? names->count : 0)) co_return Result<void>{};
             if (clock_.now() >= until)
                 co_return fail(ErrorCode::timeout,
-                               fmt::format("{} still counts on {} for its commits", primary_.str(), node.str()),
-                               "see that enough other standbys stream, and try again");
+                               fmt::format("{} still needs {} as a synchronous standby", primary_.str(), node.str()),
+                               "retry when `pgcm status` shows enough other streaming standbys");
             co_await server::pause_for(between_looks);
         }
     }
@@ -301,7 +301,7 @@ class MembersCommand {
             (void)co_await primary.ask(std::move(end));
             const auto dropped = co_await primary.ask(std::move(drop));
             std::string left = "SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = " + name;
-            const auto there = co_await primary.get("look at the slots of", std::move(left));
+            const auto there = co_await primary.get("read the replication slots of", std::move(left));
             if (!there) co_return fail(there.error());
             if (there->rows.empty()) co_return Result<void>{};
             if (clock_.now() >= until)
@@ -319,15 +319,16 @@ class MembersCommand {
         const bool waits = failover::counts_nodes(config_.policy);  // else an acknowledged commit may be lost anyway
         const bool counted = counts(config_.find(node_));
         if (waits && counted && !will_count) {
-            auto done = co_await step("do_without", "let no commit wait for " + node_.str(), [&]() -> Done {
-                auto changed = co_await change(primary, with_synchronous(node_, false));
-                if (!changed) co_return changed;
-                co_return co_await do_without(node_);
-            });
+            auto done =
+                co_await step("do_without", "remove " + node_.str() + " from the synchronous standbys", [&]() -> Done {
+                    auto changed = co_await change(primary, with_synchronous(node_, false));
+                    if (!changed) co_return changed;
+                    co_return co_await do_without(node_);
+                });
             if (!done) co_return done;
         }
         const bool joins = waits && !counted && will_count;
-        auto listed = co_await step("list", "keep the new list of members on " + primary_.str(), [&]() -> Done {
+        auto listed = co_await step("list", "store the new membership on " + primary_.str(), [&]() -> Done {
             auto wanted = changed(config_);
             if (!wanted) co_return fail(wanted.error());
             for (auto& one : wanted->nodes)
@@ -336,12 +337,12 @@ class MembersCommand {
         });
         if (!listed) co_return listed;
         if (joins) {
-            auto done = co_await step("count_on", "let commits wait for " + node_.str(), [&]() -> Done {
+            auto done = co_await step("count_on", "add " + node_.str() + " to the synchronous standbys", [&]() -> Done {
                 co_return co_await change(primary, with_synchronous(node_, true));
             });
             if (!done) co_return done;
         }
-        auto known = co_await step("adopt", "wait until all agents work by the new list",
+        auto known = co_await step("adopt", "wait until all agents use the new membership",
                                    [&]() -> Done { co_return co_await settle(failover::agent_behind, 0ms); });
         if (!known || !request_.removes || config_.server.slot.empty()) co_return known;
         const auto slot = slot_name(config_.server.slot, node_);

@@ -73,7 +73,7 @@ class PauseCommand {
         }
         if (!request_.ends && primary.switchover && stands(*primary.switchover, answer_.view))
             co_return fail(ErrorCode::refused, "a switchover to " + primary.switchover->to.str() + " is under way",
-                           "try again when it is over");
+                           "retry when it has finished");
         const auto pause = request_.ends ? *now : wanted();
         if (!request_.dry_run) {
             server::ServerConnection peer{co_await asio::this_coro::executor, observer_.resolver(),
@@ -94,7 +94,7 @@ class PauseCommand {
         if (!config_.local)
             return no_primary(answer_.view, "run `pgcm resume` on each node, starting with the best standby");
         const auto pause = pause_of(answer_.view, agent::load_state(config_.state_dir, boot_id()).state.pause);
-        const auto what = fmt::format("resume on {} alone, for there is no primary", config_.local->str());
+        const auto what = fmt::format("resume on {} only, because there is no primary", config_.local->str());
         if (!pause || !holds(*pause, answer_.view)) {
             if (auto error = failed_login(answer_.view)) return fail(std::move(*error));
             tell(StepState::skipped, what, "it is not paused");

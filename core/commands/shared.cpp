@@ -31,7 +31,7 @@ Step step_of(std::string name, std::string what, StepState state, std::string de
 
 tl::unexpected<Error> many_primaries() {
     return fail(ErrorCode::refused, "more than one node is primary (many_primaries)",
-                "`pgcm status` tells which; turn the others into standbys first");
+                "run `pgcm status`, then `pgcm demote` on each extra primary");
 }
 
 tl::unexpected<Error> no_primary(const View& view, std::string hint) {

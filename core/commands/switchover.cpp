@@ -67,7 +67,7 @@ class SwitchoverCommand {
     // What is left to a person: told in the plan, and in the report as steps that are skipped.
     void look_at_slots() {
         const auto leave = [&](const Alert& alert) {
-            const auto what = "take slots along to " + to_.str();
+            const auto what = "transfer replication slots to " + to_.str();
             answer_.report.steps.push_back(step_of("slots", what, StepState::skipped, output::words(alert)));
         };
         if (const auto alert = failover::assess_logical_slots(answer_.view, to_)) leave(*alert);
@@ -91,21 +91,21 @@ class SwitchoverCommand {
                     why += fmt::format("{}{}: {}", why.empty() ? "" : "; ", node.node.str(), told(against));
             }
             return fail(ErrorCode::refused, fmt::format("no standby can take over from {}: {}", from_.str(), why),
-                        "solve the named problem first");
+                        "resolve this first; see `pgcm status`");
         }
         to_ = *to;
         answer_.action = "switchover to " + to_.str();
         const auto against = failover::against_switchover(view, state, config_.policy, to_);
         if (!against.empty())
             return fail(ErrorCode::refused, answer_.action + ": " + told(against),
-                        to_ == from_ ? "name a standby with --to NODE" : "solve the named problem first");
+                        to_ == from_ ? "name a standby with --to NODE" : "resolve this first; see `pgcm status`");
         const auto now = std::chrono::floor<milliseconds>(clock_.wall());
         request_ = {agent::promotion_id(), from_, to_, *serving.front()->timeline, user_and_host(), now,
                     now + options_.lasts,  {}};
         if (const auto& other = serving.front()->switchover; other && stands(*other, view))
             return fail(ErrorCode::refused,
                         "a switchover to " + other->to.str() + " is under way, asked by " + other->by,
-                        "try again when it is over");
+                        "retry when it has finished");
         return {};
     }
 
@@ -141,7 +141,7 @@ class SwitchoverCommand {
         const auto alone = co_await writer.get("lock the request on", std::move(lock));
         if (!alone) co_return fail(alone.error());
         if (alone->single() != "t")
-            co_return fail(ErrorCode::busy, "another switchover is under way", "try again when it is over");
+            co_return fail(ErrorCode::busy, "another switchover is under way", "retry when it has finished");
         phase_began_ = clock_.now();
         last_write_ = phase_began_;
         std::string text = postgres::switchover_text(request_);
@@ -182,7 +182,7 @@ class SwitchoverCommand {
         // What was begun and came to nothing is a failure; what was not begun was refused.
         const auto code = phase_ > 1 ? ErrorCode::failed : ErrorCode::refused;
         return Error{code, fmt::format("the agent of {} declines: {}", from_.str(), said->declined),
-                     "its log tells more; " + from_.str() + " is primary as before"};
+                     from_.str() + " is still the primary; on its host: journalctl -u pgcm-watch"};
     }
 
     asio::awaitable<Result<void>> wait_for_stop(server::ServerConnection& old, server::ServerConnection& writer,
@@ -197,9 +197,9 @@ class SwitchoverCommand {
             if (clock_.now() >= until) {
                 (void)co_await server::keep_role_setting(writer, postgres::switchover_setting, "");
                 co_return fail(ErrorCode::timeout,
-                               fmt::format("{} did not begin within {}; the request is taken back", from_.str(),
+                               fmt::format("{} did not begin within {}; the request was cancelled", from_.str(),
                                            output::duration(options_.lasts)),
-                               "look at the log of its agent");
+                               "on its host: journalctl -u pgcm-watch");
             }
             co_await server::pause_for(look_interval);
         }
@@ -227,8 +227,8 @@ class SwitchoverCommand {
             if (clock_.now() >= until)
                 co_return fail(
                     ErrorCode::timeout,
-                    fmt::format("{} is no primary after {}", to_.str(), output::duration(clock_.now() - lost)),
-                    "`pgcm status` and the agents' logs tell more");
+                    fmt::format("{} was not promoted within {}", to_.str(), output::duration(clock_.now() - lost)),
+                    "pgcm status; journalctl -u pgcm-watch");
             co_await server::pause_for(look_interval);
         }
     }
@@ -263,14 +263,14 @@ class SwitchoverCommand {
             if (accepts_as(Role::primary, node) && node.node != from_ && node.node != to_)
                 co_return Error{ErrorCode::failed,
                                 fmt::format("{} took over instead of {}", node.node.str(), to_.str()),
-                                "the log of the agent of " + to_.str() + " tells more"};
+                                "on " + to_.str() + ": journalctl -u pgcm-watch"};
         co_return std::nullopt;
     }
 
     Result<void> came_back(const std::string& answer) {
         if (auto no = declined(answer)) return fail(std::move(*no));
         return fail(fmt::format("{} did not take over, and {} is primary again", to_.str(), from_.str()),
-                    "the log of the agent of " + to_.str() + " tells more");
+                    "on " + to_.str() + ": journalctl -u pgcm-watch");
     }
 
     asio::awaitable<Result<void>> wait_for_follower(server::ServerConnection& fresh) {
@@ -286,7 +286,7 @@ class SwitchoverCommand {
         }
         co_return fail(ErrorCode::timeout,
                        fmt::format("{} is primary, but {} does not stream from it yet", to_.str(), from_.str()),
-                       "look at the log of the agent of " + from_.str());
+                       "on " + from_.str() + ": journalctl -u pgcm-watch");
     }
 
     asio::io_context& io_;

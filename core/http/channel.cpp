@@ -13,7 +13,7 @@ namespace {
 
 tl::unexpected<Error> refused(std::string_view key, const std::string& path, const boost::system::error_code& error) {
     return fail(ErrorCode::usage, "serve." + std::string(key) + ": " + path + ": " + error.message(),
-                "it must be readable PEM, and cert and key belong together");
+                "use readable PEM files with a matching certificate and key");
 }
 
 }  // namespace

@@ -60,7 +60,7 @@ Response health(const Asked& asked, int status) {
 }
 
 Response check(const Asked& asked, std::string_view path, int status) {
-    if (status == 400) return refusal(400, "?lag= is no size, or ?mode= neither apply nor write");
+    if (status == 400) return refusal(400, "invalid parameter: lag must be a size, and mode must be apply or write");
     if (path == "/health") return health(asked, status);
     return {status, json_type, patroni_json(asked.local_status), {}};
 }
@@ -138,7 +138,7 @@ std::optional<Response> turned_away(const Asked& asked) {
         case Access::granted: return std::nullopt;
         case Access::wrong_name:
             return refusal(403,
-                           "by this name anybody may have led you here; ask for localhost, an address or the host's "
+                           "untrusted Host header; use localhost, an address or the host's "
                            "own name, or set serve.token");
         case Access::closed:
             return refusal(403,
@@ -146,7 +146,7 @@ std::optional<Response> turned_away(const Asked& asked) {
                            "serve.client_ca is set");
         case Access::wants_token: break;
     }
-    Response response = refusal(401, "this needs the token, or a client certificate");
+    Response response = refusal(401, "a bearer token or a client certificate is required");
     response.headers.emplace_back("WWW-Authenticate", "Basic realm=\"pgcm\", charset=\"UTF-8\"");
     response.headers.emplace_back("WWW-Authenticate", "Bearer realm=\"pgcm\"");
     return response;
@@ -199,7 +199,7 @@ Response route(const Request& request, const Known& known) {
     const auto path = path_of(request.target);
     if (!path) return refusal(400, "the request target is malformed");
     if (request.method != "GET" && request.method != "HEAD" && request.method != "OPTIONS") {
-        Response response = refusal(405, "nothing here can be changed");
+        Response response = refusal(405, "method not allowed: the API is read-only");
         response.headers.emplace_back("Allow", allowed);
         return response;
     }
@@ -210,7 +210,7 @@ Response route(const Request& request, const Known& known) {
     if (*path == "/heartbeat") return heartbeat(asked);
     if (const auto* const file = page_file(*path)) return {200, file->type, std::string(file->content), {}};
     const auto* const found = std::ranges::find(routes, *path, &Route::path);
-    if (found == routes.end()) return refusal(404, "there is no such path; pgcm-serve(1) lists those that there are");
+    if (found == routes.end()) return refusal(404, "unknown path; see pgcm-serve(1)");
     if (auto refused = turned_away(asked)) return std::move(*refused);
     return found->answer(asked);
 }

@@ -285,7 +285,7 @@ Result<void> HttpServer::reload(const std::vector<std::string>& addresses, const
         changed.get();
         return {};
     } catch (const std::exception& problem) {
-        return fail(std::string("cannot change where the HTTP server listens: ") + problem.what());
+        return fail(std::string("cannot change the HTTP listen address: ") + problem.what());
     }
 }
 

@@ -7,8 +7,8 @@
 namespace pgcm {
 
 tl::unexpected<Error> no_address(std::string_view address, std::string_view why) {
-    return fail(ErrorCode::usage, fmt::format("\"{}\" is no address to listen on: {}", address, why),
-                "it is written as host:port, [IPv6 address]:port, or unix:/path");
+    return fail(ErrorCode::usage, fmt::format("invalid listen address \"{}\": {}", address, why),
+                "use host:port, [IPv6 address]:port, or unix:/path");
 }
 
 Result<HostPort> host_and_port(std::string_view address) {
@@ -23,7 +23,7 @@ Result<HostPort> host_and_port(std::string_view address) {
     if (host.starts_with('[') && host.ends_with(']'))
         host = host.substr(1, host.size() - 2);
     else if (host.find_first_of(":[]") != std::string_view::npos)
-        return no_address(address, "an IPv6 address stands in brackets");
+        return no_address(address, "an IPv6 address must be in brackets");
     if (host.empty()) return no_address(address, "the host is missing (0.0.0.0 and [::] mean all interfaces)");
     return HostPort{std::string(host), std::string(port)};
 }

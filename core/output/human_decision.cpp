@@ -55,7 +55,7 @@ std::string election_table(const Election& election, const Style& style) {
         table.add(
             {Cell(printable(candidate.node.str()), candidate.node == election.winner ? Paint::bold : Paint::plain),
              candidate.rank ? std::to_string(*candidate.rank) : "",
-             Cell(eligible, candidate.eligible ? Paint::good : Paint::dim), open ? "nothing speaks against it" : why});
+             Cell(eligible, candidate.eligible ? Paint::good : Paint::dim), open ? "no objections" : why});
     }
     return table.empty() ? out : out + "\n" + table.str(style);
 }

@@ -138,13 +138,13 @@ Result<bool> retire_guard(int pid, std::uint64_t start_ticks) {
     // The descriptor pins the process; what is checked after it is true of the one that gets the signal.
     const auto process = pid > 0 ? open_pidfd(pid) : Descriptor{};
     if (!process && pid > 0 && errno != ESRCH && errno != EINVAL)
-        return fail(fmt::format("cannot look at the guard of before (pid {}): {}", pid, std::strerror(errno)));
+        return fail(fmt::format("cannot check the previous guard (pid {}): {}", pid, std::strerror(errno)));
     if (!process || pgcm::start_ticks(pid) != start_ticks || !is_guard(pid)) return false;
     if (!signal_pidfd(process, SIGKILL) && errno != ESRCH)
-        return fail(fmt::format("cannot end the guard of before (pid {}): {}", pid, std::strerror(errno)),
-                    "run pgcm as the user that it ran as");
+        return fail(fmt::format("cannot terminate the previous guard (pid {}): {}", pid, std::strerror(errno)),
+                    "run pgcm as the owner of that process");
     if (!readable_within(process, end_patience))
-        return fail(ErrorCode::timeout, fmt::format("the guard of before (pid {}) does not end", pid));
+        return fail(ErrorCode::timeout, fmt::format("the previous guard (pid {}) did not exit", pid));
     return true;
 }
 

@@ -137,13 +137,13 @@ int run_guard(std::span<char* const> arguments) {
         inherited[i].reset(given);
     }
     void* mapping = ::mmap(nullptr, sizeof(GuardOrders), PROT_READ | PROT_WRITE, MAP_SHARED, inherited[0].get(), 0);
-    if (mapping == MAP_FAILED) return give_up("cannot map its orders");
+    if (mapping == MAP_FAILED) return give_up("cannot map shared memory");
     inherited[0].reset();
     claim_privileges();
     static std::optional<Waiting> waiting;  // too large for the stack
     waiting.emplace(ServedDirectory{arguments[0]}, *static_cast<GuardOrders*>(mapping), std::move(inherited[1]),
                     std::move(inherited[2]), std::move(inherited[3]));
-    if (!waiting->ok()) return give_up("cannot make a timer");
+    if (!waiting->ok()) return give_up("cannot create a timer");
     announce();
     waiting->run();
     return 0;

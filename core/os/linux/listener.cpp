@@ -31,7 +31,7 @@ std::string hint_for(int error) {
         case EADDRINUSE: return "another process listens there; stop it, or choose another address in [serve] listen";
         case EACCES: return "a port under 1024 needs a privilege, and a socket file a directory that can be written to";
         case EADDRNOTAVAIL: return "no network interface of this host has that address";
-        case EAFNOSUPPORT: return "this host has no such kind of address; is IPv6 switched off?";
+        case EAFNOSUPPORT: return "enable IPv6, or use an IPv4 address in serve.listen";
         case ENOENT: return "the directory of the socket file must exist";
         default: return {};
     }
@@ -59,7 +59,7 @@ std::string printed(const sockaddr_storage& name) {
 std::string occupied(const sockaddr_un& name) {
     struct stat file {};
     if (::lstat(name.sun_path, &file) != 0) return {};
-    if (!S_ISSOCK(file.st_mode)) return "a file that is no socket stands there";
+    if (!S_ISSOCK(file.st_mode)) return "the file exists and is not a socket";
     const int fd = ::socket(AF_UNIX, stream_socket, 0);
     if (fd < 0) return words(errno);
     const bool refused = ::connect(fd, reinterpret_cast<const sockaddr*>(&name), sizeof name) != 0 &&
@@ -141,7 +141,7 @@ struct Opener {
             return cannot_listen(address, errno);
         const bool known = name.ss_family == AF_INET || name.ss_family == AF_INET6 || name.ss_family == AF_UNIX;
         if (type != SOCK_STREAM || listens == 0 || !known)
-            return cannot_listen(address, "it is no listening stream socket", "ListenStream= and Accept=no");
+            return cannot_listen(address, "not a listening stream socket", "ListenStream= and Accept=no");
         Listener listener;
         listener.family_ = name.ss_family;
         listener.fd_ = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
@@ -160,7 +160,7 @@ struct Opener {
         wanted.ai_flags = AI_NUMERICSERV | AI_PASSIVE;
         addrinfo* found = nullptr;
         if (const int problem = ::getaddrinfo(place.host.c_str(), place.port.c_str(), &wanted, &found); problem != 0)
-            return cannot_listen(address, ::gai_strerror(problem), "is the host name right?");
+            return cannot_listen(address, ::gai_strerror(problem), "check the host name in serve.listen");
         const std::unique_ptr<addrinfo, void (*)(addrinfo*)> list(found, ::freeaddrinfo);
         std::vector<Listener> listeners;
         int missing = EADDRNOTAVAIL;
@@ -232,7 +232,7 @@ Result<std::vector<Listener>> listen_on(std::string_view address, Beside beside)
 }
 
 Result<Listener> adopt(NativeSocket descriptor) {
-    return Opener{"a socket that was handed over", Beside::nobody}.adopt(descriptor);
+    return Opener{"a socket passed by systemd", Beside::nobody}.adopt(descriptor);
 }
 
 }  // namespace pgcm

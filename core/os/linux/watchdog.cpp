@@ -26,7 +26,7 @@ Result<Watchdog> Watchdog::open(const std::string& path) {
         case ENODEV:
         case ENXIO: return trouble("open", path, "is its kernel module loaded? softdog needs no hardware");
         case EACCES:
-        case EPERM: return trouble("open", path, "the user that runs pgcm must own it: a udev rule may see to that");
+        case EPERM: return trouble("open", path, "the user that runs pgcm must own it; set the owner with a udev rule");
         case EBUSY: return trouble("open", path, "another program holds it: see RuntimeWatchdogSec of systemd");
         default: return trouble("open", path);
     }

@@ -51,7 +51,8 @@ Result<Guard> Guard::start(std::string real_data_dir, std::string program) {
     if (!child) return fail(child.error());
     guard.pid_ = child->pid;
     guard.process_ = std::move(child->process);
-    if (::WaitForSingleObject(ready.get(), start_patience_ms) != WAIT_OBJECT_0) return fail("the guard does not begin");
+    if (::WaitForSingleObject(ready.get(), start_patience_ms) != WAIT_OBJECT_0)
+        return fail("the guard did not start in time");
     guard.start_ticks_ = pgcm::start_ticks(guard.pid_).value_or(0);
     return guard;
 }
@@ -81,10 +82,10 @@ Result<bool> retire_guard(int pid, std::uint64_t start_ticks) {
     if (pid <= 0 || start_ticks == 0 || pgcm::start_ticks(pid) != start_ticks) return false;
     const Descriptor process{::OpenProcess(PROCESS_TERMINATE | SYNCHRONIZE, FALSE, static_cast<DWORD>(pid))};
     if (!process || ::TerminateProcess(process.get(), 0) == 0)
-        return fail(fmt::format("cannot end the guard of before (pid {}): {}", pid, words_of(last_error())),
-                    "run pgcm as the user that it ran as");
+        return fail(fmt::format("cannot terminate the previous guard (pid {}): {}", pid, words_of(last_error())),
+                    "run pgcm as the owner of that process");
     if (::WaitForSingleObject(process.get(), end_patience_ms) != WAIT_OBJECT_0)
-        return fail(ErrorCode::timeout, fmt::format("the guard of before (pid {}) does not end", pid));
+        return fail(ErrorCode::timeout, fmt::format("the previous guard (pid {}) did not exit", pid));
     return true;
 }
 

@@ -84,7 +84,7 @@ std::error_code Listener::accept(StreamSocket& client) const {
 }
 
 Result<std::vector<Listener>> listen_on(std::string_view address, Beside /*beside*/) {
-    if (address.starts_with("unix:")) return no_address(address, "on Windows there are no socket files");
+    if (address.starts_with("unix:")) return no_address(address, "Unix sockets are not supported on Windows");
     const auto place = host_and_port(address);
     if (!place) return fail(place.error());
     addrinfo wanted{};
@@ -93,7 +93,7 @@ Result<std::vector<Listener>> listen_on(std::string_view address, Beside /*besid
     addrinfo* found = nullptr;
     if (const int problem = ::getaddrinfo(place->host.c_str(), place->port.c_str(), &wanted, &found); problem != 0)
         return fail(fmt::format("cannot listen on {}: {}", address, ::gai_strerrorA(problem)),
-                    "is the host name right?");
+                    "check the host name in serve.listen");
     const std::unique_ptr<addrinfo, void (*)(addrinfo*)> list(found, ::freeaddrinfo);
     std::vector<Listener> listeners;
     std::error_code missing;
@@ -113,7 +113,7 @@ Result<std::vector<Listener>> listen_on(std::string_view address, Beside /*besid
 }
 
 Result<Listener> adopt(NativeSocket /*socket*/) {
-    return fail("nobody hands over sockets on Windows");
+    return fail("socket activation is not supported on Windows");
 }
 
 }  // namespace pgcm

@@ -3,7 +3,7 @@
 namespace pgcm {
 
 Result<Watchdog> Watchdog::open(const std::string& path) {
-    return fail("cannot open the watchdog " + path + ": Windows has no such device", "leave lease.watchdog out");
+    return fail("cannot open the watchdog " + path + ": Windows has no such device", "remove lease.watchdog");
 }
 
 Result<std::chrono::seconds> Watchdog::timeout() const {

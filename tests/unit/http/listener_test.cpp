@@ -131,7 +131,7 @@ TEST_F(Listening, a_file_that_is_no_socket_is_left_alone) {
     HttpServer server(publisher, clock);
     const auto refused = server.start({"unix:" + path});
     ASSERT_FALSE(refused);
-    EXPECT_TRUE(holds(refused.error().what, "no socket"));
+    EXPECT_TRUE(holds(refused.error().what, "not a socket"));
     std::string kept;
     std::ifstream(path) >> kept;
     EXPECT_EQ(kept, "precious");
