@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <boost/asio/this_coro.hpp>
 
+#include "commands/cluster_wait.hpp"
 #include "monitor/observer.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
@@ -14,20 +15,6 @@ namespace pgcm::commands {
 namespace {
 
 constexpr milliseconds restart_poll_interval = 500ms;
-
-// Probes the cluster until the condition holds. Returns false after the timeout.
-asio::awaitable<bool> probe_until(const config::Config& config, milliseconds timeout,
-                                  const std::function<bool(const View&)>& condition) {
-    const SystemClock clock;
-    const auto executor = co_await asio::this_coro::executor;
-    monitor::Observer observer(executor, config, clock);
-    for (const auto deadline = clock.now() + timeout; clock.now() < deadline;) {
-        co_await observer.look(false);
-        if (condition(observer.view())) co_return true;
-        co_await server::pause_for(restart_poll_interval);
-    }
-    co_return false;
-}
 
 // While the primary's server stops and starts, its lease rests on the other voters. The lock of a voter that has just
 // returned is still free or in its lock delay: without it, a restart of a few seconds would end in a fence.
@@ -93,6 +80,10 @@ asio::awaitable<Result<void>> restart_server(const config::Config& config, postg
                                              NodeName primary) {
     const auto executor = co_await asio::this_coro::executor;
     const SystemClock clock;
+    monitor::Observer observer(executor, config, clock);
+    co_await observer.look(false);
+    const auto cluster_before = observer.view();
+
     server::ServerConnection target{executor, resolver, config.reach(*config.find(node)), node.str(),
                                     config.command_timeout};
     const auto before = co_await server::facts_of(target);
@@ -121,6 +112,7 @@ asio::awaitable<Result<void>> restart_server(const config::Config& config, postg
         co_await server::pause_for(restart_poll_interval);
         const auto now = co_await server::facts_of(target);
         if (now && now->started != before->started) {
+            co_await wait_for_alerts_to_clear(config, cluster_before);
             const auto reverted = co_await server::settings_taken_back(target, *pending);
             if (!reverted) co_return fail(reverted.error());
             if (reverted->empty()) co_return Result<void>{};

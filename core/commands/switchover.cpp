@@ -2,6 +2,7 @@
 
 #include "agent/local_node.hpp"
 #include "agent/state_store.hpp"
+#include "commands/cluster_wait.hpp"
 #include "commands/shared.hpp"
 #include "failover/alerts.hpp"
 #include "failover/manual_checks.hpp"
@@ -160,6 +161,7 @@ class SwitchoverCommand {
         next(fmt::format("writes were unavailable for {}{}", output::duration(*answer_.report.outage),
                          commits ? "" : " so far: commits still wait for a synchronous standby"));
         if (auto follows = co_await wait_for_follower(fresh); !follows) co_return fail(ended(follows.error()));
+        co_await wait_for_alerts_to_clear(config_, answer_.view);
         next("");
         co_return Result<void>{};
     }

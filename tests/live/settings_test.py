@@ -147,6 +147,11 @@ class Settings(DefaultCluster):
         self.assertIs(self.cluster.healthy(), self.primary)
         self.assert_everywhere("max_locks_per_transaction", "60")
 
+    def test_status_is_healthy_right_after_a_command(self):
+        for words in (["restart", self.standbys[0].name], ["restart", self.primary.name], ["switchover"]):
+            self.cluster.pgcm(self.primary, *words, "--yes").expect(0)
+            self.cluster.pgcm(self.primary, "status").expect(0)
+
     def test_alter_keeps_text_as_text(self):
         for site in ("1", "true", "[[a]]", "007"):
             self.cluster.pgcm(self.primary, "alter", "p1", f"site={site}", "priority=101").expect(0)
