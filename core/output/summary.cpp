@@ -68,7 +68,8 @@ std::string replay_text(const View& view, const Observation& node, const NodeSum
     // The nodes are not probed at the same instant, and even an idle primary writes a few records.
     constexpr std::uint64_t wal_page = 8192;
     const bool replayed_all = node.replayed >= node.received && !node.replays_own_wal;
-    if (replayed_all && (primary == nullptr || (seen.streaming && seen.lag_bytes < wal_page))) return "";
+    const bool is_idle = seen.streaming && seen.lag_bytes < wal_page && *node.replay_age > 10s;
+    if (replayed_all && (primary == nullptr || !primary->written || is_idle)) return "";
     return duration(*node.replay_age);
 }
 

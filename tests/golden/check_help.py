@@ -33,7 +33,7 @@ ERRORS = {
     "itself": (["-c", "cluster.toml", "follow", "--to", "p1"], 2),
     "no-such-voter": (["-c", "cluster.toml", "probe", "p9"], 2),
     "no-unit": (["-c", "cluster.toml", "--timeout", "5", "status"], 2),
-    "other-unit": (["-c", "cluster.toml", "--timeout", "5sec", "status"], 2),
+    "other-unit": (["-c", "cluster.toml", "--timeout", "5parsec", "status"], 2),
     "no-duration": (["-c", "cluster.toml", "pause", "--for", "tomorrow"], 2),
     "no-time": (["-c", "cluster.toml", "history", "--since", "yesterday"], 2),
     "no-journal": (["-c", "cluster.toml", "history"], 2),

@@ -128,7 +128,7 @@ class History(Scenario):
         self.assertIn("damaged", run(PGCM, "history", "--journal", broken, "--table").expect(0).out)
         for how in ("--replay", "--view"):
             again = run(PGCM, "elect", how, broken, "--json").expect(0)
-            damaged = re.findall(r"line (\d+) of \S+ is left out", again.err)
+            damaged = re.findall(r"line (\d+) of \S+ is damaged", again.err)
             self.assertEqual(damaged, ["1", "4", str(4 + len(lines) + 1)])  # of those that are no deed
             self.assertGreaterEqual(again.json["turns"], told["decisions"])
         self.assertEqual(run(PGCM, "status", "--view", broken, "--json").json["primary"], node.name)

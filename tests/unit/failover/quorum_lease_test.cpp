@@ -106,7 +106,7 @@ TEST(QuorumLease, a_voter_that_knows_a_newer_list_of_members_gives_no_vote) {
     round.settle();
     round.pass(2 * ripening(ttl));
     EXPECT_FALSE(round.leads());
-    EXPECT_EQ(round.seen().votes[1].trouble, "it knows a newer list of members");
+    EXPECT_EQ(round.seen().votes[1].trouble, "it has a newer membership version");
     EXPECT_FALSE(round.rules.has_session(1)) << "others may take its lock";
     round.voters[1].members = {};
     round.pass(2 * ripening(ttl));

@@ -79,6 +79,9 @@ inline Observation full_standby() {
     node.wal_receiver = WalReceiver{"streaming", "p1", 5432, "pgcm_p2", Timeline{3}, 12ms};
     node.replicas = std::vector<Replica>{};
     node.vote = Vote{{}, true, 0, {}, 0ms, false, "process 4711 of role app"};
+    node.hides_agent_status = true;
+    node.hba_rules = {{97, "0ddd8714", true}};
+    node.idle_slots = {"pgcm_p3"};
     node.missing = {{"wal_receiver", "pg_monitor"}};
     return node;
 }
@@ -182,6 +185,9 @@ inline State full_state() {
     state.not_before = {{"promote", base + 2500ms}, {"rejoin \"x\"", base - 1s}};
     state.starts_in_vain = 2;
     state.parted_from = name("p3");
+    state.locked_out = true;
+    state.sole_primary_seen_at = state.led_since;
+    state.promoted_itself = Timeline{3};
     state.vetoed = "not \"now\"";
     state.operation = "rewind";
     return state;
@@ -236,6 +242,7 @@ inline Decision full_decision() {
     decision.promises = Promise{7, name("p3")};
     decision.says = Word{
         true, true, true, 6, 5, 4, Promise{7, name("p3")}, Progress{5, Lsn{0x5000148}}, Sickness::packets_lost, true};
+    decision.says.promoting = decision.says.unelected = true;
     return decision;
 }
 

@@ -87,7 +87,7 @@ TEST(HistoryReport, phases_are_those_that_the_journal_shows) {
 }
 
 TEST(HistoryReport, of_nothing_says_so) {
-    EXPECT_EQ(history_text({}, plain), "an empty journal\n\nnothing to tell of that time\n");
+    EXPECT_EQ(history_text({}, plain), "an empty journal\n\nno entries in that period\n");
     EXPECT_EQ(nlohmann::json::parse(history_json({}, Layout::line))["decisions"], 0);
 }
 

@@ -214,6 +214,17 @@ TEST(NodeSummary, LagNeedsAPrimaryAndAPosition) {
     EXPECT_EQ(summary_of(view, view.nodes[1]).lag_bytes, std::nullopt);
 }
 
+TEST(NodeSummary, IdleStandbyHasNoReplayDelay) {
+    auto view = samples::healthy();
+    view.nodes[2].replay_age = 314s;
+    EXPECT_EQ(status_rows(view)[2].replay, "");
+    view.nodes[2].received = view.nodes[2].replayed = Lsn{0x1600000000};
+    EXPECT_EQ(status_rows(view)[2].replay, "5 min 14 s");
+    view.nodes[0].reach = Reach::silent;
+    view.nodes[0].written.reset();
+    EXPECT_EQ(status_rows(view)[2].replay, "");
+}
+
 TEST(NodeSummary, ReplayIsToldOnlyWhileBehind) {
     auto view = samples::healthy();
     EXPECT_EQ(status_rows(view)[1].replay, "");

@@ -82,7 +82,7 @@ TEST(Words, EveryVerdictHasWords) {
 
 TEST(Words, FactsAreToldInTheirUnits) {
     EXPECT_EQ(words(Reason{Rule::failover_after_running, {}, {{"left_ms", std::int64_t{8200}}}}),
-              "the primary has not been gone for failover_after yet, 8.2 s left");
+              "waiting for timing.failover_after before an election, 8.2 s left");
     EXPECT_EQ(words(Reason{Rule::lag_over_max,
                            name("p3"),
                            {{"lag_bytes", std::int64_t{3} << 29}, {"max_lag_bytes", std::int64_t{16} << 20}}}),
@@ -91,7 +91,7 @@ TEST(Words, FactsAreToldInTheirUnits) {
         words(Reason{Rule::better_standby,
                      name("p3"),
                      {{"timeline", "2"}, {"lsn", "0/5"}, {"best", "p2"}, {"best_timeline", "3"}, {"best_lsn", "0/4"}}}),
-        "p2 is better than p3: timeline 3 at 0/4, not timeline 2 at 0/5");
+        "p2 (timeline 3 at 0/4) ranks above p3 (timeline 2 at 0/5) by WAL position, then priority, then node order");
     EXPECT_EQ(words(Reason{
                   Rule::primary_alive_but_rejecting,
                   name("p1"),
@@ -102,13 +102,14 @@ TEST(Words, FactsAreToldInTheirUnits) {
 TEST(Words, WhoeverAnswersIsNotToBeLookedFor) {
     const Alert silent{AlertCode::node_unreachable, Severity::warning, name("p1"), {{"reach", "silent"}}};
     EXPECT_EQ(words(silent),
-              "p1 does not accept connections (silent); look at its server, its host and the network between");
+              "p1 does not accept connections (silent); check its host and the network, and run `pgcm history` there");
     const Facts facts{{"reach", "rejecting"}, {"message", "password authentication failed"}};
     EXPECT_EQ(words(Alert{AlertCode::node_unreachable, Severity::warning, name("p1"), facts}),
-              "p1 does not accept connections (rejecting): password authentication failed; act on what it says");
+              "p1 does not accept connections (rejecting): password authentication failed; check its server log, and "
+              "run `pgcm config check`");
     EXPECT_EQ(words(Alert{AlertCode::witness_unreachable, Severity::warning, name("w1"), facts}),
-              "the witness w1 does not answer (rejecting): password authentication failed, so its vote cannot be had; "
-              "act on what it says");
+              "the witness w1 cannot vote (rejecting): password authentication failed; check its server log, and run "
+              "`pgcm config check`");
 }
 
 TEST(Words, ARequestsNumberIsForMachines) {
@@ -134,7 +135,7 @@ TEST(Words, TheLeaseIsToldInVotes) {
     EXPECT_EQ(words(Reason{Rule::commits_may_be_lost,
                            {},
                            {{"in_hand", std::int64_t{1}}, {"needed", std::int64_t{2}}, {"names", "ANY 1 (p2, p3)"}}}),
-              "the standby may lack an acknowledged commit; nodes that certainly have nothing more: 1, needed: 2, "
+              "the standby may lack an acknowledged commit; nodes confirmed to have no newer WAL: 1 of 2 required, "
               "synchronous_standby_names was 'ANY 1 (p2, p3)'");
 }
 
@@ -161,7 +162,7 @@ TEST(Words, FactsWithoutAGapFollow) {
                            {{"priority", std::int64_t{-5}}, {"lag_bytes", std::int64_t{2048}}, {"forced", true}}}),
               "p3 is configured as nofailover (priority -5, lag 2.0 KiB, forced yes)");
     EXPECT_EQ(words(Alert{AlertCode::disk_stalled, Severity::critical, name("p3"), {{"age_ms", std::int64_t{5000}}}}),
-              "the data directory of p3 does not answer (age 5.0 s); look at its disk");
+              "the data directory of p3 does not respond (age 5.0 s); check its storage and `dmesg`");
     EXPECT_EQ(
         words(Reason{
             Rule::nofailover, name("p3"), {{"lag_bytes", INT64_MIN}, {"age_ms", INT64_MIN}, {"left_ms", INT64_MAX}}}),
@@ -175,8 +176,8 @@ TEST(Words, WhatOthersWroteIsPrintable) {
                                   name("a{b}[c]"),
                                   {{"reach", "rejecting"}, {"message", "FATAL:\n\x1b[2J{node}"}, {"\x1b", "\x07"}}});
     EXPECT_EQ(text,
-              "a{b}[c] does not accept connections (rejecting): FATAL: \\x1B[2J{node} (\\x1B \\x07);"
-              " act on what it says");
+              "a{b}[c] does not accept connections (rejecting): FATAL: \\x1B[2J{node} (\\x1B \\x07); check its server "
+              "log, and run `pgcm config check`");
 }
 
 }  // namespace
