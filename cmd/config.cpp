@@ -9,6 +9,8 @@
 #include "exit.hpp"
 #include "input.hpp"
 #include "options.hpp"
+#include "os/host.hpp"
+#include "os/user.hpp"
 #include "preflight/checkup.hpp"
 #include "preflight/findings.hpp"
 
@@ -55,6 +57,10 @@ Result<int> import(const std::string& path, const Options& options) {
 
 // Asks the local server, and the primary by the same means.
 Result<int> init(const std::string& conninfo, const Options& options) {
+    // Under sudo, peer authentication would look for a role named root.
+    if (is_superuser() && conninfo.empty() && !environment("PGUSER") && user_number("postgres"))
+        if (const auto switched = switch_user("postgres"); !switched) return fail(switched.error());
+
     const auto local = postgres::Conninfo::parse(conninfo);
     if (!local) return fail(local.error());
     const auto timeout = options.deadline(std::chrono::seconds{5});
