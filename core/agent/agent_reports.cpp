@@ -128,8 +128,7 @@ Alerts Agent::own_alerts() const {
     const auto add = [&](AlertCode code, Severity severity, Facts facts = {}) {
         alerts.push_back({code, severity, config_.local, std::move(facts)});
     };
-    if (state_lost_ && std::ranges::count(alerts, AlertCode::state_unwritable, &Alert::code) == 0)
-        add(AlertCode::state_unwritable, Severity::warning);
+    if (state_lost_ || around_.disk.is_full()) add(AlertCode::state_unwritable, Severity::warning);
     if (const auto disk = host_.disk() ? monitor::alert_of(*host_.disk(), config_.local) : std::nullopt)
         alerts.push_back(*disk);
     if (failover_.state().memory_lost) add(AlertCode::state_unreadable, Severity::warning);

@@ -1,6 +1,5 @@
 #include "agent/host_checks.hpp"
 
-#include <filesystem>
 #include <sstream>
 
 #include "os/files.hpp"
@@ -18,18 +17,9 @@ bool runs_deleted_binary(const std::string& data_dir) {
     return program_of(postmaster).ends_with("/postgres (deleted)");
 }
 
-bool is_nearly_full(const std::string& directory) {
-    constexpr std::uintmax_t least_free = 64 << 10;
-    std::error_code error;
-    const auto space = std::filesystem::space(directory, error);
-    return !error && space.capacity > 0 && space.available < least_free;
-}
-
 Alerts check_host(const std::optional<NodeName>& node, const std::string& data_dir, const std::string& state_dir) {
     Alerts alerts;
     if (runs_deleted_binary(data_dir)) alerts.push_back({AlertCode::binary_replaced, Severity::warning, node, {}});
-    if (is_nearly_full(state_dir))
-        alerts.push_back({AlertCode::state_unwritable, Severity::warning, node, {{"message", state_dir + " is full"}}});
 
     // Each line is "unarchived PATH" or "diverged PATH".
     std::istringstream saved{read_file(state_dir + "/saved-wal").value_or("")};
