@@ -58,6 +58,9 @@ BEGIN;
 -- To read the state of the walreceiver, primary_conninfo and sizes.
 GRANT pg_monitor TO pgcm;
 
+-- Agents exchange their status through pg_stat_activity.query.
+ALTER ROLE pgcm SET track_activities = on;
+
 -- To promote the server, to reload a changed setting, and to resume a paused replay.
 GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_reload_conf(), pg_wal_replay_resume() TO pgcm;
 
