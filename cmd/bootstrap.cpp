@@ -2,7 +2,7 @@
 #include <filesystem>
 #include <iostream>
 
-#include "commands/set_up.hpp"
+#include "bootstrap/set_up.hpp"
 #include "config/lookup.hpp"
 #include "exit.hpp"
 #include "options.hpp"
@@ -17,7 +17,7 @@ std::string absolute(const std::string& path) {
 }
 
 struct SetUpFlags {
-    commands::SetUpRequest request;
+    bootstrap::SetUpRequest request;
     ChangeOptions change;
 
     void add_to(CLI::App& command, bool asks) {
@@ -29,7 +29,7 @@ struct SetUpFlags {
             ->type_name("DIR");
         change.add_to(command, asks);
     }
-    commands::SetUpRequest complete(const Options& options) const {
+    bootstrap::SetUpRequest complete(const Options& options) const {
         auto complete = request;
         if (!request.data_dir.empty()) complete.data_dir = absolute(request.data_dir);
         complete.config_file = absolute(config::file_to_write(options.config_file));
@@ -40,7 +40,7 @@ struct SetUpFlags {
 };
 
 // The line for the next host stands alone on standard output.
-Result<int> tell_line(const Result<commands::SetUp>& done, const Options& options) {
+Result<int> tell_line(const Result<bootstrap::SetUp>& done, const Options& options) {
     if (!done) return fail(done.error());
     if (!done->agent_line.empty() && !options.quiet)
         std::cerr << "\nThis starts the agent of this node:\n\n" << done->agent_line << "\n";
@@ -65,7 +65,7 @@ Result<int> join(const std::string& host, const SetUpFlags& flags, const Options
     if (!host.empty()) {
         const auto code = read_code();
         if (!code) return fail(code.error());
-        return tell_line(commands::join(host, *code, flags.complete(options)), options);
+        return tell_line(bootstrap::join(host, *code, flags.complete(options)), options);
     }
     const auto config = configuration_to_change(options, true);
     if (!config) return fail(config.error());
@@ -87,7 +87,7 @@ Command add_init(CLI::App& app, Options& options) {
     return {command, [=, &options]() -> Result<int> {
                 auto request = flags->complete(options);
                 request.agree = [&](const std::string& plan) { return flags->change.confirm(options, plan); };
-                return tell_line(commands::init(*cluster, request), options);
+                return tell_line(bootstrap::init(*cluster, request), options);
             }};
 }
 

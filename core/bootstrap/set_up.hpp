@@ -3,7 +3,7 @@
 
 #include "commands/commands.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 
 struct SetUpRequest {
     std::string config_file;  // where the configuration is written
@@ -13,8 +13,8 @@ struct SetUpRequest {
     bool adopt = false;       // only a server that runs
     bool restart = false;     // also while clients are connected
     bool dry_run = false;
-    Progress progress{};  // may be empty
-    Agree agree{};        // may be empty
+    commands::Progress progress{};  // may be empty
+    commands::Agree agree{};        // may be empty
 };
 
 struct SetUp {
@@ -32,4 +32,4 @@ Result<SetUp> init(const std::string& cluster, const SetUpRequest& request);
 // Makes this host a standby of the cluster that `host` is a member of. `code`: what `pgcm init` has printed there.
 Result<SetUp> join(const std::string& host, const std::string& code, const SetUpRequest& request);
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "commands/host_steps.hpp"
-#include "commands/invitation.hpp"
+#include "bootstrap/host_steps.hpp"
+#include "bootstrap/invitation.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
 #include "os/files.hpp"
@@ -12,7 +12,7 @@
 #include "postgres/conninfo.hpp"
 #include "postgres/session.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 namespace {
 
 using postgres::Session;
@@ -315,4 +315,4 @@ Result<SetUp> init(const std::string& cluster, const SetUpRequest& request) {
     return Init(cluster, request).run();
 }
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

@@ -1,4 +1,4 @@
-#include "commands/host_server.hpp"
+#include "bootstrap/host_server.hpp"
 
 #include <fmt/format.h>
 
@@ -14,7 +14,7 @@
 #include "postgres/conninfo.hpp"
 #include "postgres/session_setup.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 namespace {
 
 constexpr auto program_timeout = std::chrono::minutes{2};
@@ -191,4 +191,4 @@ Result<std::string> ask(const HostServer& server, const std::string& database, c
     return output_of(std::move(psql));
 }
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

@@ -7,7 +7,7 @@
 
 #include "model/error.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 
 struct Invitation {
     std::string toml;       // the configuration file
@@ -31,4 +31,4 @@ std::string password_of(const std::string& code);
 std::string seal(const Invitation& invitation, const std::string& code);
 Result<Invitation> unseal(const std::string& sealed, const std::string& code);
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

@@ -5,7 +5,7 @@
 #include "os/host.hpp"
 #include "os/invocation.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 
 struct HostServer {
     std::string version;  // "15"
@@ -38,4 +38,4 @@ Result<std::string> ask(const HostServer& server, const std::string& database, c
 // Runs a program to its end and returns its output. Error: what it said last.
 Result<std::string> output_of(Invocation invocation);
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

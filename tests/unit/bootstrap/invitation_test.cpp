@@ -1,8 +1,8 @@
-#include "commands/invitation.hpp"
+#include "bootstrap/invitation.hpp"
 
 #include <gtest/gtest.h>
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 namespace {
 
 const Invitation some{"[cluster]\nname = \"größe\"\n",
@@ -52,4 +52,4 @@ TEST(Invitation, shows_nothing_and_is_another_one_each_time) {
 }
 
 }  // namespace
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

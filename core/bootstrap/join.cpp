@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "commands/host_steps.hpp"
-#include "commands/invitation.hpp"
+#include "bootstrap/host_steps.hpp"
+#include "bootstrap/invitation.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
 #include "os/files.hpp"
@@ -12,7 +12,7 @@
 #include "output/json.hpp"
 #include "postgres/conninfo.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 namespace {
 
 // The rest of a line that begins so; empty: there is none.
@@ -345,4 +345,4 @@ Result<SetUp> join(const std::string& host, const std::string& code, const SetUp
     return Join(host, code, request).run();
 }
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

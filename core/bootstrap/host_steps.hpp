@@ -1,10 +1,10 @@
 #pragma once
 // The steps that init and join share. Each does nothing where it was done before.
-#include "commands/host_server.hpp"
-#include "commands/set_up.hpp"
+#include "bootstrap/host_server.hpp"
+#include "bootstrap/set_up.hpp"
 #include "os/clock.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 
 // The roles, their grants and the database: examples/least-privilege.sql.
 extern const std::string_view roles_sql;
@@ -57,4 +57,4 @@ std::string http_address(const std::string& address);
 Result<void> check_address(const std::string& address, bool on_loopback);
 std::string passfile_of(const HostServer& server);
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

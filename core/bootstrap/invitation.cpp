@@ -1,4 +1,4 @@
-#include "commands/invitation.hpp"
+#include "bootstrap/invitation.hpp"
 
 #include <openssl/evp.h>
 #include <openssl/rand.h>
@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 namespace {
 
 using Bytes = std::vector<unsigned char>;
@@ -117,4 +117,4 @@ Result<Invitation> unseal(const std::string& sealed, const std::string& code) tr
     return fail(std::string{"the invitation makes no sense: "} + error.what());
 }
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

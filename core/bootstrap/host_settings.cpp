@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "commands/host_steps.hpp"
+#include "bootstrap/host_steps.hpp"
 #include "postgres/conninfo.hpp"
 #include "postgres/session.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 namespace {
 
 constexpr std::string_view settings_sql = R"(
@@ -54,4 +54,4 @@ bool need_restart(const std::vector<Setting>& settings) {
     return std::ranges::any_of(settings, &Setting::restarts);
 }
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap

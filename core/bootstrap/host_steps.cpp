@@ -1,11 +1,11 @@
-#include "commands/host_steps.hpp"
+#include "bootstrap/host_steps.hpp"
 
 #include <fmt/format.h>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
-#include "commands/invitation.hpp"
+#include "bootstrap/invitation.hpp"
 #include "commands/shared.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
@@ -13,7 +13,7 @@
 #include "os/host.hpp"
 #include "postgres/conninfo.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::bootstrap {
 namespace {
 
 constexpr std::string_view hba_begins =
@@ -100,7 +100,7 @@ std::string passfile_of(const HostServer& server) {
 Result<void> HostSteps::step(std::string name, std::string what, const std::function<Result<std::string>()>& work) {
     const auto began = clock_.now();
     const auto tell = [&](StepState state, std::string detail) {
-        auto told = step_of(name, what, state, std::move(detail), to_ms(clock_.now() - began));
+        auto told = commands::step_of(name, what, state, std::move(detail), to_ms(clock_.now() - began));
         if (request_.progress) request_.progress(told);
         if (state != StepState::running) done.report.steps.push_back(std::move(told));
     };
@@ -185,4 +185,4 @@ Result<void> HostSteps::start_agent(const HostServer& server) {
     });
 }
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::bootstrap
