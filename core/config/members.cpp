@@ -94,33 +94,6 @@ Result<Members> altered(Members members, const NodeName& node, const std::vector
     return members;
 }
 
-std::string with_members(std::string_view toml, const Members& members) {
-    std::string rest;
-    bool kept = true;
-    for (const auto& line : postgres::split(toml, '\n')) {
-        if (line.starts_with('[')) kept = line != "[[node]]" && line != "[[witness]]";
-        if (kept) rest += line + "\n";
-    }
-    while (rest.ends_with("\n\n")) rest.pop_back();
-    return rest + "\n" + members.toml;
-}
-
-std::string with_value(std::string_view toml, std::string_view section, std::string_view key, std::string_view value) {
-    const auto header = fmt::format("[{}]", section);
-    const auto line_of_key = value.empty() ? std::string{} : fmt::format("{} = {}\n", key, value);
-    std::string text;
-    bool inside = false, done = value.empty();
-    for (const auto& line : postgres::split(toml, '\n')) {
-        if (line.starts_with('[')) inside = line.starts_with(header);
-        const bool is_it =
-            inside && line.starts_with(key) && line.find_first_not_of(' ', key.size()) == line.find('=', key.size());
-        if (!is_it) text += line + "\n";
-        if (line.starts_with(header)) text += line_of_key, done = true;
-    }
-    while (text.ends_with("\n\n")) text.pop_back();
-    return done ? text : text + "\n" + header + "\n" + line_of_key;
-}
-
 std::string members_path(const std::string& state_dir) {
     return state_dir + "/members.json";
 }
