@@ -1,0 +1,195 @@
+#include "agent/hba_updater.hpp"
+
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <nlohmann/json.hpp>
+
+#include "os/files.hpp"
+#include "os/process.hpp"
+
+namespace pgcm::agent {
+namespace {
+
+constexpr milliseconds hba_timeout = 30s;
+constexpr milliseconds hba_poll_interval = 3s, hba_poll_interval_while_invited = 1s;
+// For changes that the database does not show: in the name service, the routes or the file itself.
+constexpr milliseconds hba_refresh_interval = 60s;
+
+// Exists from a change of the file until the reload, so that the next agent reloads if this one is killed in between.
+std::string reload_marker_of(const HbaBlock& block) {
+    return block.file + ".pgcm-reload";
+}
+
+// True: the server must reload the file.
+Result<bool> rewrite_hba_file(const HbaBlock& block) {
+    const auto old_text = pgcm::read_file(block.file);
+    if (!old_text) return fail(old_text.error());
+    if (!*old_text || !has_hba_block(**old_text)) return false;
+
+    const auto text = with_hba_block(**old_text, block);
+    if (!text) return fail(text.error());
+    if (*text == **old_text) return exists(reload_marker_of(block));
+
+    if (auto marked = write_unsynced(reload_marker_of(block), ""); !marked) return fail(marked.error());
+    return write_file(block.file, *text).map([] { return true; });
+}
+
+}  // namespace
+
+HbaUpdater::HbaUpdater(const asio::any_io_executor& executor, const config::Config& config,
+                       postgres::Resolver& resolver, const Clock& clock, Log& log)
+    : config_(config),
+      clock_(clock),
+      log_(log),
+      session_(executor, resolver),
+      timer_(executor),
+      started_at_(clock.now()) {}
+
+void HbaUpdater::start() {
+    const auto ended = [this](const std::exception_ptr& thrown) {
+        session_.close();
+        if (thrown && !stopped_) std::rethrow_exception(thrown);
+    };
+    asio::co_spawn(timer_.get_executor(), poll(), asio::bind_cancellation_slot(cancel_.slot(), ended));
+}
+
+void HbaUpdater::stop() {
+    stopped_ = true;
+    cancel_.emit(asio::cancellation_type::terminal);
+}
+
+asio::awaitable<void> HbaUpdater::poll() {
+    const bool needed = co_await was_set_up_by_init();
+    if (!needed) co_return;
+
+    auto conninfo = config_.reach(*config_.find(*config_.local));
+    if (conninfo.get("dbname") != "pgcm") session_.close();
+    conninfo.set("dbname", "pgcm");
+    while (!stopped_) {
+        co_await connect(conninfo);
+        co_await update();
+        co_await sleep();
+    }
+}
+
+// Waits until the server answers.
+asio::awaitable<bool> HbaUpdater::was_set_up_by_init() {
+    const auto conninfo = config_.reach(*config_.find(*config_.local));
+    while (!stopped_) {
+        co_await connect(conninfo);
+        const auto role = co_await query("SELECT to_regrole('pgcm_join')");
+        if (role) co_return role->single().has_value();
+        co_await sleep();
+    }
+    co_return false;
+}
+
+// A failed login is not logged here: the agent's probe reports it.
+asio::awaitable<void> HbaUpdater::connect(postgres::Conninfo conninfo) {
+    if (session_.connected()) co_return;
+    has_schema_ = false;
+    applied_ = {};  // a rejoin may have replaced the file
+
+    conninfo.set("application_name", "pgcm-hba");
+    const auto opened = co_await session_.connect(std::move(conninfo), hba_timeout);
+    if (opened) co_await query("SET synchronous_commit = local; SET default_transaction_read_only = off");
+}
+
+asio::awaitable<void> HbaUpdater::update() {
+    // A cluster of an earlier release gets the schema with the next `pgcm init`.
+    if (!has_schema_) {
+        const auto table = co_await query("SELECT to_regclass('pgcm.client_addresses')");
+        has_schema_ = table && table->single();
+        if (!has_schema_) co_return;
+    }
+    const auto result = co_await query(session_.planned_once(admission_sql(config_)));
+    if (!result) co_return;
+    auto admission = read_admission(config_, *result);
+    auto& block = admission.block;
+
+    // Each new membership starts a new updater. A removed node must log in once more to learn of its removal.
+    const auto grace_period = std::max<milliseconds>(10s, 5 * config_.policy.scan_period);
+    block.keeps_old_entries = clock_.now() < started_at_ + grace_period;
+    if (block != applied_ || clock_.now() >= applied_at_ + hba_refresh_interval) {
+        const bool done = co_await apply(block);
+        applied_ = done ? block : HbaBlock{};
+        applied_at_ = clock_.now();
+    }
+    if (!admission.is_primary) co_return;
+
+    auto changes = admission.needs_maintenance ? admission_maintenance_sql(config_) : std::string{};
+    for (const auto& address : source_addresses_)
+        if (!block.hosts.contains({block.local_node, address}))
+            changes += record_address_sql(*config_.find(*config_.local), address);
+    if (!changes.empty()) co_await query(std::move(changes));
+}
+
+asio::awaitable<bool> HbaUpdater::apply(HbaBlock block) {
+    const auto rewrite = [block]() -> Result<std::string> {
+        const auto reload = rewrite_hba_file(block);
+        if (!reload) return fail(reload.error());
+        return nlohmann::json{{"reload", *reload}, {"sources", source_addresses_towards(block.hosts)}}.dump();
+    };
+    const auto output = co_await in_child(rewrite);
+    if (!output) co_return false;
+    const auto rewritten = nlohmann::json::parse(*output);
+    rewritten.at("sources").get_to(source_addresses_);
+    if (!rewritten.at("reload").get<bool>()) co_return true;
+
+    const auto reloaded = co_await query("SELECT pg_reload_conf()");
+    if (!reloaded) co_return false;
+    log_.say(Level::info, "pg_hba", "updated pgcm's entries in " + block.file);
+    last_warning_.clear();
+
+    const auto unmark = [marker = reload_marker_of(block)] {
+        return remove_file(marker).map([] { return std::string{}; });
+    };
+    co_await in_child(unmark);
+    co_return true;
+}
+
+asio::awaitable<std::optional<postgres::Table>> HbaUpdater::query(std::string sql) {
+    auto tables = co_await session_.query(std::move(sql), hba_timeout);
+    if (tables) co_return std::move(tables->back());
+
+    if (tables.error().reach == Reach::accepting) warn(postgres::to_error(tables.error(), "query failed"));
+    session_.close();
+    co_return std::nullopt;
+}
+
+// A hung disk or name service stops the child process, not the agent.
+asio::awaitable<std::optional<std::string>> HbaUpdater::in_child(std::function<Result<std::string>()> function) {
+    Invocation child;
+    child.argv.emplace_back("pgcm-hba");
+    child.run_as = config_.server.run_as;
+    child.timeout = hba_timeout;
+    child.function = [function = std::move(function)] {
+        const auto result = function();
+        return result ? "+" + *result : "-" + result.error().what;
+    };
+
+    const auto outcome = co_await pgcm::run(child);
+    if (!outcome)
+        warn(outcome.error());
+    else if (!outcome->ok() || outcome->output.empty())
+        warn(pgcm::to_error(*outcome, child));
+    else if (outcome->output.starts_with('+'))
+        co_return outcome->output.substr(1);
+    else
+        warn(fail(outcome->output.substr(1)).value());
+    co_return std::nullopt;
+}
+
+asio::awaitable<void> HbaUpdater::sleep() {
+    if (stopped_) co_return;
+    timer_.expires_after(applied_.invitation_is_valid ? hba_poll_interval_while_invited : hba_poll_interval);
+    co_await timer_.async_wait(asio::use_awaitable);
+}
+
+void HbaUpdater::warn(const Error& error) {
+    if (stopped_ || std::exchange(last_warning_, error.what) == error.what) return;
+    log_.say(Level::warning, "pg_hba", "could not update pgcm's entries in pg_hba.conf: " + error.what);
+}
+
+}  // namespace pgcm::agent

@@ -1,0 +1,50 @@
+#pragma once
+// Keeps pgcm's block in the local pg_hba.conf equal to the membership, and erases an expired invitation. It changes no
+// file without that block, and ends at once in a cluster on which `pgcm init` never ran.
+#include <boost/asio/cancellation_signal.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "agent/admission.hpp"
+#include "agent/log.hpp"
+
+namespace pgcm::agent {
+
+class HbaUpdater {
+  public:
+    // The references outlive it.
+    HbaUpdater(const boost::asio::any_io_executor& executor, const config::Config& config, postgres::Resolver& resolver,
+               const Clock& clock, Log& log);
+
+    void start();  // needs a local node
+    void stop();
+
+  private:
+    template <class T>
+    using Task = boost::asio::awaitable<T>;
+
+    Task<void> poll();
+    Task<bool> was_set_up_by_init();
+    Task<void> connect(postgres::Conninfo conninfo);
+    Task<void> update();
+    Task<bool> apply(HbaBlock block);
+    // Both are empty after a failure, which they log.
+    Task<std::optional<postgres::Table>> query(std::string sql);
+    Task<std::optional<std::string>> in_child(std::function<Result<std::string>()> function);
+    Task<void> sleep();
+    void warn(const Error& error);
+
+    const config::Config& config_;
+    const Clock& clock_;
+    Log& log_;
+    postgres::Session session_;
+    boost::asio::steady_timer timer_;
+    boost::asio::cancellation_signal cancel_;
+    BootTime started_at_, applied_at_{};
+    HbaBlock applied_;
+    std::set<std::string> source_addresses_;
+    std::string last_warning_;
+    bool has_schema_ = false;
+    bool stopped_ = false;
+};
+
+}  // namespace pgcm::agent
