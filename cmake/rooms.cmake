@@ -27,6 +27,15 @@ function(pgcm_embed_page)
     target_sources(pgcm_http PRIVATE ${made})
 endfunction()
 
+# The text of a script becomes a variable of core/bootstrap/sql.hpp.
+function(pgcm_embed_sql variable script)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
+    file(READ ${PROJECT_SOURCE_DIR}/${script} text)
+    file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/${variable}.cpp @ONLY CONTENT
+        "#include \"bootstrap/sql.hpp\"\nconst std::string_view pgcm::bootstrap::@variable@ = R\"~(@text@)~\";\n")
+    target_sources(pgcm_bootstrap PRIVATE ${CMAKE_BINARY_DIR}/${variable}.cpp)
+endfunction()
+
 set(system linux)
 set(other_system windows)
 if(WIN32)
@@ -54,12 +63,8 @@ function(pgcm_room name)
     endif()
     if(name STREQUAL "bootstrap")
         target_link_libraries(pgcm_bootstrap PRIVATE OpenSSL::Crypto)
-        # What examples/least-privilege.sql says becomes part of the program.
-        set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS examples/least-privilege.sql)
-        file(READ ${PROJECT_SOURCE_DIR}/examples/least-privilege.sql roles_sql)
-        file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/roles_sql.cpp @ONLY CONTENT
-            "#include \"bootstrap/host_steps.hpp\"\nconst std::string_view pgcm::bootstrap::roles_sql = R\"~(@roles_sql@)~\";\n")
-        target_sources(pgcm_bootstrap PRIVATE ${CMAKE_BINARY_DIR}/roles_sql.cpp)
+        pgcm_embed_sql(roles_sql examples/least-privilege.sql)
+        pgcm_embed_sql(schema_sql core/bootstrap/schema.sql)
     endif()
     if(name STREQUAL "os")
         target_include_directories(pgcm_os PUBLIC ${PROJECT_SOURCE_DIR}/core/os/${system})

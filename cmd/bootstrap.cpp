@@ -21,11 +21,12 @@ struct SetUpFlags {
     ChangeOptions change;
 
     void add_to(CLI::App& command, bool asks) {
-        command.add_option("--address", request.address, "Under which the other hosts reach this one")
+        command.add_option("--address", request.address, "The address at which the other hosts reach this one")
             ->type_name("ADDRESS");
-        command.add_option("--name", request.name, "Of this node; this host's name where it is left out")
-            ->type_name("NAME");
-        command.add_option("--pgdata", request.data_dir, "The server's data directory, where it is not the usual one")
+        command.add_option("--name", request.name, "The name of this node (default: the host name)")->type_name("NAME");
+        command
+            .add_option("--pgdata", request.data_dir,
+                        "The server's data directory (default: that of the PostgreSQL package)")
             ->type_name("DIR");
         change.add_to(command, asks);
     }
@@ -43,21 +44,21 @@ struct SetUpFlags {
 Result<int> tell_line(const Result<bootstrap::SetUp>& done, const Options& options) {
     if (!done) return fail(done.error());
     if (!done->agent_line.empty() && !options.quiet)
-        std::cerr << "\nThis starts the agent of this node:\n\n" << done->agent_line << "\n";
+        std::cerr << "\nStart the agent of this node with:\n\n" << done->agent_line << "\n";
     if (done->join_line.empty()) return tell_steps(done->report, options);
     if (!options.quiet)
         std::cerr
-            << "\nRun this on each further host, within an hour. It has pgcm and the same PostgreSQL installed:\n\n";
+            << "\nWithin an hour, run this on each standby host (it needs pgcm and the same PostgreSQL version):\n\n";
     return print(done->join_line);
 }
 
 Result<std::string> read_code() {
-    if (at_terminal(Stream::input)) std::cerr << "Code, as pgcm init has printed it: " << std::flush;
+    if (at_terminal(Stream::input)) std::cerr << "Invitation code from pgcm init: " << std::flush;
     std::string code;
     std::getline(std::cin, code);
     if (code.size() == 32 && code.find_first_not_of("0123456789abcdef") == std::string::npos) return code;
-    return fail(ErrorCode::usage, "standard input has no code to join with",
-                "copy the whole line that pgcm init has printed");
+    return fail(ErrorCode::usage, "could not read an invitation code from standard input",
+                "copy the whole command that pgcm init printed");
 }
 
 // Without a host: the local server streams already, and only the list of members lacks it.
@@ -79,10 +80,10 @@ Command add_init(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("init", "Make this host's server the first node of a cluster");
     auto cluster = std::make_shared<std::string>("main");
     auto flags = std::make_shared<SetUpFlags>();
-    command->add_option("--cluster", *cluster, "What it is called")->type_name("NAME");
-    command->add_flag("--adopt", flags->request.adopt, "Only take over a server that runs");
+    command->add_option("--cluster", *cluster, "The name of the cluster (default: main)")->type_name("NAME");
+    command->add_flag("--adopt", flags->request.adopt, "Use a running server; do not create or start one");
     command->add_flag("--restart", flags->request.restart,
-                      "Restart the server for new settings, also under its clients");
+                      "Restart the server for new settings even if clients are connected");
     flags->add_to(*command, true);
     return {command, [=, &options]() -> Result<int> {
                 auto request = flags->complete(options);
@@ -95,7 +96,7 @@ Command add_join(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("join", "Make this host a standby of a cluster, and a member of it");
     auto host = std::make_shared<std::string>();
     auto flags = std::make_shared<SetUpFlags>();
-    command->add_option("host", *host, "A member, as pgcm init has printed it")->type_name("HOST[:PORT]");
+    command->add_option("host", *host, "The address of a member, as printed by pgcm init")->type_name("HOST[:PORT]");
     flags->add_to(*command, false);
     return {command, [=, &options] { return join(*host, *flags, options); }};
 }

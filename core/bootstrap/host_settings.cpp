@@ -1,17 +1,17 @@
+#include "bootstrap/host_settings.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "bootstrap/host_steps.hpp"
-#include "postgres/conninfo.hpp"
-#include "postgres/session.hpp"
+#include "bootstrap/addresses.hpp"
+#include "bootstrap/sql.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
 
 constexpr std::string_view settings_sql = R"(
 SELECT w.name, w.value, s.context = 'postmaster' FROM (VALUES
-  ('listen_addresses', '*', current_setting('listen_addresses') NOT IN ('', 'localhost', '127.0.0.1')),
   ('hot_standby', 'on', current_setting('hot_standby') = 'on'),
   ('wal_level', 'replica', current_setting('wal_level') <> 'minimal'),
   ('max_wal_senders', '10', current_setting('max_wal_senders')::int >= 10),
@@ -23,24 +23,31 @@ SELECT w.name, w.value, s.context = 'postmaster' FROM (VALUES
 
 }  // namespace
 
-Result<std::vector<Setting>> missing_settings(const HostServer& server) {
-    const auto rows = ask(server, "postgres", std::string{settings_sql});
-    if (!rows) return fail(rows.error());
+Result<std::vector<Setting>> missing_settings(const HostServer& server, const std::string& address) {
     std::vector<Setting> settings;
-    for (const auto& line : postgres::split(*rows, '\n'))
-        if (const auto words = postgres::split(line, '\t'); words.size() == 3)
-            settings.push_back({words[0], words[1], words[2] == "t"});
+    const auto listens = query_as_superuser(server, "SHOW listen_addresses");
+    if (!listens) return fail(listens.error());
+    const auto current = listens->single().value_or("");
+    if (const auto needed = listen_addresses_including(current, address); needed != current)
+        settings.push_back({"listen_addresses", needed, true});
+
+    const auto others = query_as_superuser(server, std::string{settings_sql});
+    if (!others) return fail(others.error());
+    for (const auto& row : others->rows)
+        settings.push_back({row.at(0).value_or(""), row.at(1).value_or(""), row.at(2) == "t"});
     return settings;
 }
 
 Result<std::string> set_settings(const HostServer& server, const std::vector<Setting>& settings) {
-    if (settings.empty()) return std::string{"they are"};
-    std::string sql;
-    for (const auto& setting : settings)
-        sql +=
-            fmt::format("ALTER SYSTEM SET {} = {};\n", setting.name, postgres::Session::quote_literal(setting.value));
-    const auto set = ask(server, "postgres", sql + "SELECT pg_reload_conf();");
-    return set ? Result<std::string>{words_of(settings)} : set;
+    if (settings.empty()) return "no changes needed";
+    for (const auto& setting : settings) {
+        const auto set =
+            query_as_superuser(server, fmt::format("ALTER SYSTEM SET {} = {}", setting.name, literal(setting.value)));
+        if (!set) return fail(set.error());
+    }
+    if (const auto reloaded = query_as_superuser(server, "SELECT pg_reload_conf()"); !reloaded)
+        return fail(reloaded.error());
+    return words_of(settings);
 }
 
 std::string words_of(const std::vector<Setting>& settings) {
@@ -51,7 +58,7 @@ std::string words_of(const std::vector<Setting>& settings) {
 }
 
 bool need_restart(const std::vector<Setting>& settings) {
-    return std::ranges::any_of(settings, &Setting::restarts);
+    return std::ranges::any_of(settings, &Setting::needs_restart);
 }
 
 }  // namespace pgcm::bootstrap

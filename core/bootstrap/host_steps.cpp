@@ -2,81 +2,56 @@
 
 #include <fmt/format.h>
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
+#include <thread>
 
-#include "bootstrap/invitation.hpp"
-#include "commands/shared.hpp"
+#include "agent/admission.hpp"
+#include "bootstrap/blocking.hpp"
+#include "bootstrap/debian_units.hpp"
+#include "bootstrap/programs.hpp"
+#include "bootstrap/sql.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
-#include "os/files.hpp"
-#include "os/host.hpp"
-#include "postgres/conninfo.hpp"
+#include "os/effective_user.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
 
-constexpr std::string_view hba_begins =
-    "# pgcm: these lines stand first, because the first line that matches decides.\n";
+// A start or stop that takes longer goes on, and the command can be run again.
+constexpr milliseconds control_timeout = std::chrono::minutes{10};
 
-std::string hba_lines() {
-    return fmt::format(
-        "{}local  all          pgcm             scram-sha-256\n"
-        "host   all          pgcm             all  scram-sha-256\n"
-        "host   postgres     {:<16} all  scram-sha-256\n"
-        "host   replication  replicator       all  scram-sha-256\n"
-        "host   pgcm         replicator       all  scram-sha-256\n\n",
-        hba_begins, invited_role);
+std::string short_host_name() {
+    const auto name = host_name();
+    return name.substr(0, name.find('.'));
 }
 
-// Of a file that only the server's user may read; empty: whoever runs this is that user.
-Result<std::optional<Ownership>> ownership(const HostServer& server) {
-    const auto account = account_of(is_superuser() ? server.owner : "");
-    if (!account) return fail(account.error());
-    return *account ? std::optional{Ownership{(*account)->user, (*account)->group, 0600}} : std::nullopt;
+ServerSettings settings_of(const HostServer& server) {
+    ServerSettings settings;
+    settings.data_dir = server.data_dir;
+    settings.bin_dir = server.bin_dir;
+    if (is_superuser()) settings.run_as = server.owner;
+    return settings;
 }
 
-// "*:*:*:pgcm:secret" is for the role pgcm.
-std::string role_in(const std::string& line) {
-    const auto words = postgres::split(line, ':');
-    return words.size() < 5 ? "" : words[3];
+Result<void> systemctl(std::vector<std::string> words) {
+    words.insert(words.begin(), "systemctl");
+    auto invocation = program(std::move(words));
+    invocation.detached_children = true;
+    return run_program(invocation);
 }
 
 }  // namespace
 
 Result<void> may_set_up(const SetUpRequest& request) {
+    if (!has_unix_users())
+        return fail(ErrorCode::usage, "this command is not supported on Windows",
+                    "set up replication yourself, and create the configuration with: pgcm config init");
     if (is_superuser() || !request.data_dir.empty()) return {};
-    return fail(ErrorCode::usage, "this changes files of the system, and starts a service",
-                "run it as root: sudo pgcm ...; or make a server of your own: --pgdata DIR");
+    return fail(ErrorCode::usage, "root privileges are required to change system files and start a service",
+                "run the command with sudo, or use --pgdata DIR for a server of your own");
 }
 
-Result<void> check_address(const std::string& address, bool on_loopback) {
-    using boost::asio::ip::tcp;
-    boost::asio::io_context io;
-    boost::system::error_code error;
-    const auto found = tcp::resolver{io}.resolve(address, "", error);
-    if (error) return fail(ErrorCode::usage, address + " leads to no address: " + error.message());
-    const auto refuse = [&](const std::string& why) {
-        return fail(ErrorCode::usage, why,
-                    "give an address of this host that the others reach, or leave --address out");
-    };
-    for (const auto& entry : found) {
-        const auto place = entry.endpoint().address();
-        const auto text = place.to_string();
-        if (place.is_loopback() && !on_loopback)
-            return refuse("no other host finds this one at " + text +
-                          (text == address ? "" : ", where " + address + " leads here"));
-        tcp::acceptor acceptor{io};
-        acceptor.open(entry.endpoint().protocol(), error);
-        if (!error) acceptor.bind({place, 0}, error);
-        if (error == boost::system::errc::address_not_available) return refuse(text + " is no address of this host");
-    }
-    return {};
-}
-
-std::string short_host_name() {
-    const auto name = host_name();
-    return name.substr(0, name.find('.'));
+std::string node_name(const SetUpRequest& request) {
+    return request.name.empty() ? short_host_name() : request.name;
 }
 
 std::string for_this_host(std::string toml, const std::string& node, const HostServer& server) {
@@ -85,103 +60,138 @@ std::string for_this_host(std::string toml, const std::string& node, const HostS
     return is_superuser() ? toml : config::with_value(toml, "state", "dir", toml_readable(server.data_dir + ".pgcm"));
 }
 
-std::string http_address(const std::string& address) {
-    return (address.starts_with("127.") ? address : "127.0.0.1") + ":9889";
+std::string node_section(const std::string& node, const std::string& address, const HostServer& server,
+                         Conninfo conninfo) {
+    using config::toml_readable;
+    for (const auto* keyword : {"host", "hostaddr", "port", "user", "service", "passfile"}) conninfo.set(keyword, "");
+    const auto network = Conninfo{}.set("host", address).set("port", server.port).set("user", "pgcm").merge(conninfo);
+    return fmt::format("[[node]]\nname = {}\nconninfo = {}\nlocal_conninfo = {}\n", toml_readable(node),
+                       toml_readable(network.str()), toml_readable(Conninfo{}.set("host", server.socket_dir).str()));
 }
 
-std::string passfile_of(const HostServer& server) {
-    if (!is_superuser())
-        if (const auto named = environment("PGPASSFILE")) return *named;
-    if (!is_superuser()) return environment("HOME").value_or("") + "/.pgpass";
-    const auto account = account_of(server.owner);
-    return (account && *account ? (*account)->home : std::string{}) + "/.pgpass";
+std::set<std::string> hosts_of(const config::Config& config) {
+    std::set<std::string> hosts;
+    for (const auto& node : config.nodes) hosts.insert(agent::configured_host(node));
+    return hosts;
 }
 
-Result<void> HostSteps::step(std::string name, std::string what, const std::function<Result<std::string>()>& work) {
-    const auto began = clock_.now();
-    const auto tell = [&](StepState state, std::string detail) {
-        auto told = commands::step_of(name, what, state, std::move(detail), to_ms(clock_.now() - began));
-        if (request_.progress) request_.progress(told);
-        if (state != StepState::running) done.report.steps.push_back(std::move(told));
-    };
-    if (request_.dry_run) {
-        tell(StepState::planned, "");
-        return {};
+HostSteps::HostSteps(const SetUpRequest& request, std::string operation, HostServer& server,
+                     const config::Config& config)
+    : request_(request),
+      server_(server),
+      state_dir_(config.state_dir),
+      data_(settings_of(server), state_dir_, clock_, config.command_timeout),
+      local_server_(data_, {}),
+      site_{.node = *config.local,
+            .server = local_server_,
+            .resolver = resolver_,
+            .local = {},
+            .progress = request.progress,
+            .dry_run = request.dry_run},
+      runner_(site_, std::move(operation)) {}
+
+void HostSteps::step(std::string name, std::string what, const std::function<StepResult()>& work) {
+    if (!outcome_) return;
+    const auto effect = [&work]() -> server::Detail { co_return work(); };
+    outcome_ = block_on(runner_.step(std::move(name), std::move(what), effect));
+}
+
+Result<SetUp> HostSteps::finish() {
+    auto report = block_on(runner_.finish(outcome_));
+    if (!report) return fail(report.error());
+    return SetUp{std::move(*report), {}, agent_line_};
+}
+
+Result<void> HostSteps::create_state_dir() const {
+    if (auto made = make_directories(state_dir_); !made) return made;
+    const auto account = server_.account();
+    return account ? give_away(state_dir_, *account) : Result<void>{};
+}
+
+// Debian's clusters go through pg_ctlcluster, so that their systemd unit keeps the right state.
+Result<void> HostSteps::launch_server() {
+    if (server_.is_debian_cluster())
+        return run_program(program({"pg_ctlcluster", server_.version, server_.name, "start"}));
+
+    // A log that the start created would belong to root, and the agent could not append to it.
+    if (auto made = create_state_dir(); !made) return made;
+    if (auto made = append_line(data_.own_log(), "pgcm: starting the server"); !made) return made;
+    if (const auto pid = block_on(local_server_.start(true, control_timeout)); !pid) return fail(pid.error());
+    return {};
+}
+
+Result<void> HostSteps::start_server() {
+    if (auto launched = launch_server(); !launched) return launched;
+
+    const auto deadline = clock_.now() + control_timeout;
+    while (clock_.now() < deadline) {
+        const auto file = server::read_postmaster_file(server_.data_dir);
+        read_postmaster_pid(server_);
+        if (!server_.runs) return fail("the server exited during startup", "see the server log, or " + data_.own_log());
+        if (file && *file && (*file)->status != "starting") return {};
+        std::this_thread::sleep_for(server::look_interval);
     }
-    tell(StepState::running, "");
-    const auto ended = work();
-    tell(ended ? StepState::done : StepState::failed, ended ? *ended : ended.error().what);
-    if (ended) return {};
-    auto error = ended.error();
-    error.what = what + ": " + error.what;
-    return fail(std::move(error));
+    return fail(ErrorCode::timeout, "the server is still starting up",
+                "run the command again when it accepts connections");
 }
 
-Result<std::string> HostSteps::let_roles_in(const HostServer& server, const std::string& hba_file) const {
-    const auto text = read_file(hba_file);
-    if (!text) return fail(text.error());
-    if (text->value_or("").find(hba_begins) != std::string::npos) return std::string{"they are there"};
-    if (auto written = write_file(hba_file, hba_lines() + text->value_or("")); !written) return fail(written.error());
-    if (!server.runs) return std::string{};
-    const auto reloaded = ask(server, "postgres", "SELECT pg_reload_conf();");
-    return reloaded ? Result<std::string>{"reloaded"} : reloaded;
+Result<void> HostSteps::stop_server() {
+    server_.runs = false;
+    if (server_.is_debian_cluster())
+        return run_program(program({"pg_ctlcluster", "-m", "fast", server_.version, server_.name, "stop"}));
+
+    // Only a fast shutdown: nothing here is urgent enough for a crash recovery.
+    const ServedDirectory directory{real_place(server_.data_dir)};
+    server::Shutdown shutdown{directory, clock_};
+    const auto deadline = clock_.now() + control_timeout;
+    const auto never = deadline + control_timeout;
+    return block_on(shutdown.bring_down(never, never, deadline));
 }
 
-Result<std::string> HostSteps::add_passwords(const HostServer& server, const std::string& lines) const {
-    const auto path = passfile_of(server);
-    const auto there = read_file(path);
-    if (!there) return fail(there.error());
-    auto text = there->value_or("");
-    if (!text.empty() && text.back() != '\n') text += '\n';
-    std::string added;
-    for (const auto& line : postgres::split(lines, '\n')) {
-        if (line.empty() || text.find(line + "\n") != std::string::npos) continue;
-        text = line + "\n" + text;  // the first line that matches decides
-        added += (added.empty() ? "" : ", ") + role_in(line);
-    }
-    if (added.empty()) return std::string{"they are there"};
-    const auto owner = ownership(server);
-    if (!owner) return fail(owner.error());
-    if (auto written = write_file(path, text, *owner); !written) return fail(written.error());
-    return "for " + added;
+StepResult HostSteps::write_hba_block(const agent::HbaBlock& block) const {
+    const auto old_text = [&] {
+        const EffectiveUser owner{server_.account()};
+        return read_file(block.file);
+    }();
+    if (!old_text) return fail(old_text.error());
+    auto text = agent::with_hba_block(old_text->value_or(""), block);
+    if (!text) return text;
+
+    // A running agent may replace the file at the same moment, which makes one attempt fail.
+    if (*old_text != *text && !write_file(block.file, *text))
+        if (auto written = write_file(block.file, *text); !written) return fail(written.error());
+    if (server_.runs)
+        if (auto reloaded = query_as_superuser(server_, "SELECT pg_reload_conf()"); !reloaded)
+            return fail(reloaded.error());
+    return block.requires_tls ? "for the members' addresses, with TLS" : "for the members' addresses";
 }
 
-Result<std::string> HostSteps::write_configuration(const HostServer& server, const std::string& toml) const {
-    const auto config = config::parse(toml, request_.config_file);
-    if (!config) return fail(config.error());
-    auto owner = ownership(server);
-    if (!owner) return fail(owner.error());
-    if (*owner) **owner = {0, (*owner)->group, 0640};
-    if (auto made = make_directories(parent_of(request_.config_file), 0755); !made) return fail(made.error());
-    if (auto made = make_directories(config->state_dir); !made) return fail(made.error());
-    if (auto written = write_file(request_.config_file, toml, *owner); !written) return fail(written.error());
-    // A node that was removed has the list that lacks it.
-    if (auto gone = remove_file(config::members_path(config->state_dir)); !gone) return fail(gone.error());
-    if (is_superuser())
-        if (auto given = give_away(config->state_dir, **account_of(server.owner)); !given) return fail(given.error());
-    return std::string{};
+StepResult HostSteps::write_configuration(const std::string& toml) const {
+    std::optional<Ownership> ownership;
+    if (const auto account = server_.account()) ownership = Ownership{0, account->group, 0640};
+
+    auto done = make_directories(parent_of(request_.config_file), 0755);
+    if (done) done = create_state_dir();
+    if (done) done = write_file(request_.config_file, toml, ownership);
+    // A node that was removed has a stored membership that lacks it.
+    if (done) done = remove_file(config::members_path(state_dir_));
+    return server::with_detail(done, "");
 }
 
-Result<void> HostSteps::start_agent(const HostServer& server) {
+void HostSteps::start_agent(bool reload) {
     if (!is_superuser()) {
-        done.agent_line = "pgcm --config " + shell_quoted(request_.config_file) + " watch";
-        return {};
+        agent_line_ = "pgcm --config " + shell_quoted(request_.config_file) + " watch";
+        return;
     }
-    auto left = step("boot", "leave the start of the server to the agent", [&]() -> Result<std::string> {
-        if (server.name.empty()) return std::string{"see that no other service starts it"};
-        const auto written =
-            write_file(server.config_dir() + "/start.conf",
-                       "# pgcm's agent starts this server, once it has looked at the other nodes.\nmanual\n");
-        return written ? Result<std::string>{std::string{}} : fail(written.error());
+    step("boot", "let the agent start the server at boot", [&]() -> StepResult {
+        if (!server_.is_debian_cluster()) return "disable any other service that starts it";
+        return server::with_detail(adapt_debian_units(server_),
+                                   "restart it with `pgcm restart NODE`, not with systemctl or pg_ctlcluster");
     });
-    if (!left) return left;
-    return step("agent", "start the agent, now and with the system", []() -> Result<std::string> {
-        Invocation service;
-        service.argv = {"systemctl", "enable", "--now", "pgcm-watch"};
-        service.detached_children = true;
-        const auto started = output_of(std::move(service));
-        if (!started) return fail(started.error());
-        return std::string{"its log: journalctl -u pgcm-watch"};
+    step("agent", "enable and start the service pgcm-watch", [&] {
+        auto done = reload ? systemctl({"try-reload-or-restart", "pgcm-watch"}) : Result<void>{};
+        if (done) done = systemctl({"enable", "--now", "pgcm-watch"});
+        return server::with_detail(done, "its log: journalctl -u pgcm-watch");
     });
 }
 

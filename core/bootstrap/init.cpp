@@ -1,312 +1,294 @@
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
-#include <algorithm>
-
+#include "agent/admission.hpp"
+#include "bootstrap/addresses.hpp"
+#include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/invitation.hpp"
+#include "bootstrap/roles.hpp"
+#include "bootstrap/sql.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
-#include "os/files.hpp"
 #include "os/host_shutdown.hpp"
-#include "postgres/conninfo.hpp"
-#include "postgres/session.hpp"
+#include "postgres/lock_keys.hpp"
+#include "postgres/password.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
 
-using postgres::Session;
-
 constexpr std::string_view invited_for = "1 hour";
 
-// No log shows what follows in this session.
-constexpr std::string_view unlogged =
-    "SET log_statement = 'none'; SET log_min_duration_statement = -1; SET log_min_error_statement = panic;\n"
-    "SET password_encryption = 'scram-sha-256';\n";
+// What init needs to know about a running server.
+struct ServerState {
+    bool is_standby = false, has_tls = false, has_clients = false, knows_invitations = false;
+    std::string system_identifier, standbys, other_failover_tool, hba_error;
+};
 
-// The files that a server is configured by; postgresql.conf is the first. What ALTER SYSTEM has set is copied with the
-// data, and so is what has no absolute path.
-constexpr std::string_view configuration_sql = R"(
-SHOW config_file;
-SELECT sourcefile FROM pg_file_settings WHERE sourcefile NOT LIKE '%/postgresql.auto.conf'
-UNION SELECT setting FROM pg_settings WHERE name IN ('hba_file', 'ident_file')
-UNION SELECT setting FROM pg_settings WHERE name IN ('ssl_cert_file', 'ssl_key_file', 'ssl_ca_file', 'ssl_crl_file')
-  AND current_setting('ssl') = 'on' AND setting LIKE '/%';
-)";
+Result<ServerState> state_of(const HostServer& server) {
+    const auto result = query_as_superuser(server, R"(
+SELECT pg_is_in_recovery(), current_setting('ssl')::boolean,
+       bool_or(backend_type = 'client backend' AND application_name <> 'pgcm'), to_regrole('pgcm_join') IS NOT NULL,
+       (SELECT system_identifier FROM pg_control_system()),
+       string_agg(coalesce(host(client_addr), application_name), ', ')
+           FILTER (WHERE backend_type = 'walsender' AND datname IS NULL),
+       min(application_name) FILTER (WHERE application_name ~* '^(patroni|repmgr|pg_?auto_?failover)'),
+       (SELECT 'line ' || line_number || ': ' || error FROM pg_hba_file_rules WHERE type IS NULL LIMIT 1)
+  FROM pg_stat_activity)");
+    if (!result) return fail(result.error());
 
-std::string toml_of(const std::string& cluster, const std::string& node, const std::string& address,
-                    const HostServer& server) {
-    using config::toml_readable;
-    const auto conninfo =
-        postgres::Conninfo::parse("")->set("host", address).set("port", server.port).set("user", "pgcm");
-    auto text = fmt::format(
-        "# Made by `pgcm init`; pgcm.toml(5) explains every key. `pgcm join` and `pgcm remove` change the nodes: the\n"
-        "# cluster keeps their list, and tells it to all agents.\n\n"
-        "[cluster]\nname = {}\ndbname = \"pgcm\"\n\n"
-        "[[node]]\nname = {}\nconninfo = {}\nlocal_conninfo = {}\n\n"
-        "[postgres]\ndata_dir = {}\nbin_dir = {}\n",
-        toml_readable(cluster), toml_readable(node), toml_readable(conninfo.str()),
-        toml_readable("host=" + server.socket_dir), toml_readable(server.data_dir), toml_readable(server.bin_dir));
-    if (!server.name.empty())
-        text += fmt::format("config_file = {}\n", toml_readable(server.config_dir() + "/postgresql.conf"));
-    return text + fmt::format("replication_conninfo = \"user=replicator\"\n\n[serve]\nlisten = {}\n",
-                              toml_readable(http_address(address)));
+    const auto column = [&](std::size_t number) { return result->rows.at(0).at(number).value_or(""); };
+    return ServerState{column(0) == "t", column(1) == "t", column(2) == "t", column(3) == "t",
+                       column(4),        column(5),        column(6),        column(7)};
 }
 
 class Init {
   public:
-    Init(std::string cluster, const SetUpRequest& request)
-        : cluster_(std::move(cluster)), request_(request), steps_(request, "init") {}
+    Init(std::string cluster, const SetUpRequest& request) : cluster_(std::move(cluster)), request_(request) {}
 
     Result<SetUp> run() {
-        if (auto may = may_set_up(request_); !may) return fail(may.error());
-        const auto known = config::load(request_.config_file);
-        auto found = find_server(known && request_.data_dir.empty() ? known->server.data_dir : request_.data_dir);
-        if (!found) return fail(found.error());
-        server_ = std::move(*found);
-        if (auto address = find_address(); !address) return fail(address.error());
-        if (request_.adopt && !server_.runs)
-            return fail(ErrorCode::refused,
-                        "the server " + server_.called() + " does not run, so nothing can be adopted",
-                        "start it first; without --adopt, pgcm init makes a new cluster");
-        if (server_.runs)
-            if (auto looked = look(); !looked) return fail(looked.error());
-        if (request_.agree && !request_.dry_run)
-            if (auto agreed = request_.agree(plan()); !agreed) return fail(agreed.error());
+        auto ready = may_set_up(request_);
+        if (ready) ready = load_existing_configuration();
+        if (ready) ready = locate_server();
+        if (ready) ready = choose_address();
+        if (ready) ready = server_.runs ? check_server() : plan_configuration();
+        if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
+        if (!ready) return fail(ready.error());
+
         if (!request_.dry_run) enter_server_scope();
-        if (auto ready = prepare_server(); !ready) return fail(ready.error());
-        if (auto ready = prepare_host(); !ready) return fail(ready.error());
-        if (auto invited =
-                steps_.step("invite", "invite further hosts for " + std::string{invited_for}, [&] { return invite(); });
-            !invited)
-            return fail(invited.error());
-        return std::move(steps_.done);
+        steps_.emplace(request_, "init", server_, config_);
+        run_steps();
+        auto done = steps_->finish();
+        if (done) done->join_line = join_line_;
+        return done;
     }
 
   private:
-    Result<void> find_address() {
-        address_ = request_.address;
-        if (!address_.empty()) return check_address(address_, address_.starts_with("127."));
-        Invocation all;
-        all.argv = {"hostname", "-I"};
-        const auto addresses = output_of(std::move(all));
-        if (addresses) address_ = addresses->substr(0, addresses->find_first_of(" \n"));
-        if (!address_.empty()) return {};
-        return fail(ErrorCode::usage, "this host has no address that others could reach",
-                    "give one: --address ADDRESS");
+    void run_steps() {
+        using server::with_detail;
+        auto& steps = *steps_;
+        if (!server_.exists)
+            steps.step("create", "create server " + server_.called(),
+                       [&] { return with_detail(create_server(server_), server_.data_dir); });
+        if (!server_.runs) steps.step("start", "start the server", [&] { return start_and_check_server(); });
+        steps.step("settings", settings_plan(), [&] { return change_settings(); });
+        steps.step("roles", "create the roles pgcm and replicator, and the database pgcm", [&] {
+            return with_detail(create_roles(server_, roles_, hosts_of(config_)),
+                               "passwords are in " + passfile_of(server_));
+        });
+        steps.step("pg_hba", "add pg_hba.conf entries for pgcm and replicator", [&] { return admit_members(); });
+        steps.step("logins", "test the logins of pgcm and replicator",
+                   [&] { return with_detail(test_local_logins(server_, local_node(), address_), ""); });
+        steps.step("configuration", "write " + request_.config_file, [&]() -> StepResult {
+            return keeps_configuration_ ? "kept the existing file" : steps.write_configuration(toml_);
+        });
+        steps.step("invite", fmt::format("allow hosts to join for {}", invited_for), [&] { return invite(); });
+        // An agent checks only at its start whether it has to maintain pg_hba.conf.
+        steps.start_agent(keeps_configuration_ && !state_.knows_invitations);
     }
 
-    // What must be so before anything is changed, and what is to be changed.
-    Result<void> look() {
-        const auto standby = ask(server_, "postgres", "SELECT pg_is_in_recovery();");
-        if (!standby) return fail(standby.error());
-        if (standby->starts_with("t"))
-            return fail(ErrorCode::refused, "the server " + server_.called() + " is a standby",
-                        "run pgcm init on its primary, and pgcm join here");
-        auto settings = missing_settings(server_);
-        if (!settings) return fail(settings.error());
-        settings_ = std::move(*settings);
-        if (auto alone = look_for_others(); !alone && !request_.dry_run) return alone;
-        const auto standbys = ask(server_, "postgres",
-                                  "SELECT coalesce(host(client_addr), application_name) FROM pg_stat_activity WHERE "
-                                  "backend_type = 'walsender' AND datname IS NULL;");
-        if (!standbys) return fail(standbys.error());
-        standbys_ = postgres::split(*standbys, '\n');
-        std::erase(standbys_, "");
-        const auto clients =
-            ask(server_, "postgres",
-                "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> "
-                "pg_backend_pid();");
-        if (!clients) return fail(clients.error());
-        const bool busy = clients->substr(0, clients->find('\n')) != "0";
-        if (busy && need_restart(settings_) && !request_.restart && !request_.dry_run)
-            return fail(ErrorCode::refused,
-                        "clients are connected, and " + words_of(settings_) + " needs a restart of the server",
-                        "say --restart when they can bear that");
+    const config::Node& local_node() const { return *config_.find(*config_.local); }
+
+    Result<void> load_existing_configuration() {
+        if (!exists(request_.config_file).value_or(true)) return {};
+        const auto file = config::read_file(request_.config_file);
+        if (!file) return fail(file.error());
+        const bool is_example = file->text.find("\nrefused_until_edited") != std::string::npos;
+        if (is_example) return {};
+
+        auto config = config::load(request_.config_file);
+        if (!config) return fail(config.error());
+        if (!config->local)
+            return fail(ErrorCode::usage, request_.config_file + " exists, and has no node for this host",
+                        "set cluster.local in that file, or move it away");
+        config_ = std::move(*config);
+        toml_ = file->text;
+        keeps_configuration_ = true;
         return {};
     }
 
-    // Two tools that both promote standbys would make two primaries.
-    Result<void> look_for_others() const {
-        const auto seen = ask(server_, "postgres",
-                              "SELECT application_name FROM pg_stat_activity WHERE application_name ~* "
-                              "'^(patroni|repmgr|pg_?auto_?failover)' LIMIT 1;");
-        if (!seen) return fail(seen.error());
-        if (seen->empty()) return {};
-        return fail(ErrorCode::refused,
-                    "another failover tool is connected to the server: " + seen->substr(0, seen->find('\n')),
-                    "stop it on all hosts first");
+    Result<void> locate_server() {
+        auto found = find_server(request_.data_dir.empty() ? config_.server.data_dir : request_.data_dir,
+                                 config_.server.bin_dir);
+        if (!found) return fail(found.error());
+        server_ = std::move(*found);
+        if (keeps_configuration_ && real_place(server_.data_dir) != real_place(config_.server.data_dir))
+            return fail(ErrorCode::usage, request_.config_file + " belongs to the server in " + config_.server.data_dir,
+                        "move that file away, or specify another one with --config FILE");
+        if (request_.adopt && !server_.runs)
+            return fail(ErrorCode::refused, "cannot adopt server " + server_.called() + ": it is not running",
+                        "start it, or omit --adopt to create a new cluster");
+        return {};
     }
 
-    std::string plan() const {
-        auto text = fmt::format("The server {} will be the first node of the cluster \"{}\", reached at {}.",
-                                server_.called(), cluster_, address_);
-        if (!server_.exists) text += "\nIt does not exist yet, and will be made.";
-        if (!standbys_.empty())
-            text += fmt::format(
-                "\nIts standbys are {}. Run the line that comes at the end on each of them, too: their data stays.",
-                fmt::join(standbys_, ", "));
-        if (!settings_.empty())
-            text += fmt::format("\nIts settings change: {}.{}", words_of(settings_),
-                                need_restart(settings_) ? " It is restarted for that." : "");
+    Result<void> choose_address() {
+        const auto check = [&] { return check_address(address_, address_.starts_with("127.")); };
+        address_ = request_.address;
+        if (!address_.empty()) return check();
+        if (keeps_configuration_) {
+            address_ = agent::configured_host(local_node());
+            if (check()) return {};
+        }
+        return first_host_address().map([&](const std::string& first) { address_ = first; });
+    }
+
+    // Changes nothing.
+    Result<void> check_server() {
+        if (auto found = find_superuser(server_, caller_login_); !found) return found;
+        auto state = state_of(server_);
+        if (!state) return fail(state.error());
+        state_ = std::move(*state);
+        if (state_.is_standby)
+            return fail(ErrorCode::refused, "server " + server_.called() + " is a standby",
+                        "run pgcm init on its primary, and pgcm join here");
+
+        if (auto planned = plan_configuration(); !planned) return planned;
+        auto settings = missing_settings(server_, address_);
+        if (!settings) return fail(settings.error());
+        settings_ = std::move(*settings);
+        if (request_.dry_run) return {};
+
+        // Two tools that both promote standbys would create two primaries.
+        if (!state_.other_failover_tool.empty())
+            return fail(ErrorCode::refused,
+                        "another failover tool is connected to the server: " + state_.other_failover_tool,
+                        "stop it on all hosts first");
+        // The server would neither reload such a file nor start with it.
+        if (!state_.hba_error.empty())
+            return fail(ErrorCode::refused, "pg_hba.conf is invalid at " + state_.hba_error, "correct that line");
+        if (state_.has_clients && need_restart(settings_) && !request_.restart)
+            return fail(ErrorCode::refused,
+                        "setting " + words_of(settings_) + " requires a restart, and clients are connected",
+                        "use --restart to restart the server and disconnect its clients");
+        return plan_roles(server_, hosts_of(config_)).map([&](const RolePlan& plan) { roles_ = plan; });
+    }
+
+    Result<void> plan_configuration() {
+        if (keeps_configuration_) return {};
+        const auto node = node_name(request_);
+        toml_ = for_this_host(new_configuration(node), node, server_);
+        return config::parse(toml_, request_.config_file, {node, ""}).map([&](const config::Config& parsed) {
+            config_ = parsed;
+        });
+    }
+
+    std::string new_configuration(const std::string& node) const {
+        using config::toml_readable;
+        const bool has_standbys = !state_.standbys.empty();
+        const auto tls = Conninfo{}.set("sslmode", state_.has_tls ? "require" : "");
+        auto replication = Conninfo{}.set("user", "replicator");
+        // Existing standbys may have a stricter sslmode in their primary_conninfo, which this would override.
+        if (!has_standbys) replication.merge(tls);
+
+        auto text = fmt::format(
+            "# Created by `pgcm init`; see pgcm.toml(5). Change nodes with `pgcm join`, `pgcm alter` and `pgcm "
+            "remove`:\n"
+            "# the membership stored in the cluster overrides the node sections of this file.\n\n"
+            "[cluster]\nname = {}\ndbname = \"pgcm\"\n\n{}\n[postgres]\ndata_dir = {}\nbin_dir = {}\n",
+            toml_readable(cluster_), node_section(node, address_, server_, tls), toml_readable(server_.data_dir),
+            toml_readable(server_.bin_dir));
+        if (server_.is_debian_cluster())
+            text += fmt::format("config_file = {}\n", toml_readable(server_.config_dir() + "/postgresql.conf"));
+        text += fmt::format("replication_conninfo = {}\n\n[serve]\nlisten = {}\n", toml_readable(replication.str()),
+                            toml_readable(http_address(address_)));
+        // Preserve the synchronous replication settings of an adopted cluster.
+        if (has_standbys) text += "\n# \"off\" leaves synchronous_standby_names as it is.\n[sync]\nmode = \"off\"\n";
         return text;
     }
 
-    Result<void> prepare_server() {
-        if (!server_.exists) {
-            auto made = steps_.step("create", "make the server " + server_.called(), [&]() -> Result<std::string> {
-                if (auto done = create_server(server_); !done) return fail(done.error());
-                return server_.data_dir;
-            });
-            if (!made) return made;
-        }
-        if (!server_.runs) {
-            auto started = steps_.step("start", "start it", [&]() -> Result<std::string> {
-                if (auto done = start_server(server_); !done) return fail(done.error());
-                auto now = find_server(server_.data_dir);
-                if (!now) return fail(now.error());
-                server_.port = now->port;
-                server_.socket_dir = now->socket_dir;
-                server_.runs = true;
-                if (auto looked = look(); !looked) return fail(looked.error());
-                return "port " + server_.port;
-            });
-            if (!started) return started;
-        }
-        auto changed = steps_.step("settings", settings_plan(), [&] { return change_settings(); });
-        if (!changed) return changed;
-        auto roles = steps_.step("roles", "make the roles pgcm and replicator, and the database pgcm",
-                                 [&] { return make_roles(); });
-        if (!roles) return roles;
-        return steps_.step("pg_hba", "let them in, in pg_hba.conf", [&]() -> Result<std::string> {
-            auto file = ask(server_, "postgres", "SHOW hba_file;");
-            if (!file) return file;
-            return steps_.let_roles_in(server_, file->substr(0, file->find('\n')));
-        });
+    std::string plan() const {
+        auto text = fmt::format("Server {} will be the first node of cluster \"{}\", at address {}.", server_.called(),
+                                config_.cluster, address_);
+        if (!server_.exists) text += "\nIt does not exist yet, and will be created.";
+        if (!state_.standbys.empty())
+            text += fmt::format(
+                "\nIts standbys are {}. Run the printed join command on each of them; they keep their data.",
+                state_.standbys);
+        if (!settings_.empty())
+            text += fmt::format("\nThese settings will change: {}.{}", words_of(settings_),
+                                need_restart(settings_) ? " The server will be restarted." : "");
+        return text;
     }
 
-    // A server that does not exist yet tells nothing.
+    StepResult start_and_check_server() {
+        auto done = steps_->start_server();
+        if (done) done = check_server();
+        return server::with_detail(done, "port " + server_.port);
+    }
+
     std::string settings_plan() const {
-        if (settings_.empty()) return "make the settings fit for a failover";
+        if (settings_.empty()) return "check the settings that a failover needs";
         return "set " + words_of(settings_) + (need_restart(settings_) ? ", and restart the server" : "");
     }
 
-    Result<std::string> change_settings() {
+    StepResult change_settings() {
         auto set = set_settings(server_, settings_);
         if (!set || !need_restart(settings_)) return set;
-        if (auto stopped = stop_server(server_); !stopped) return fail(stopped.error());
-        if (auto started = start_server(server_); !started) return fail(started.error());
-        return *set + "; restarted";
+        auto done = steps_->stop_server();
+        if (done) done = steps_->start_server();
+        return server::with_detail(done, *set + "; restarted");
     }
 
-    Result<std::string> make_roles() {
-        const int version = std::atoi(server_.version.c_str());
-        const auto before = version < 15 ? "\\set superuser yes\n" : "";
-        // Somebody may have made them for other ends.
-        constexpr std::string_view able = "\nALTER ROLE pgcm LOGIN;\nALTER ROLE replicator LOGIN REPLICATION;\n";
-        auto made = ask(server_, "postgres", before + std::string{roles_sql} + std::string{able});
-        if (!made) return made;
-        const auto kept = read_file(passfile_of(server_));
-        if (!kept) return fail(kept.error());
-        std::string lines, sql{unlogged};
-        for (const std::string role : {"pgcm", "replicator"}) {
-            if (kept->value_or("").find(":" + role + ":") != std::string::npos) continue;
-            auto has = ask(server_, "postgres",
-                           "SELECT 1 FROM pg_authid WHERE rolpassword IS NOT NULL AND rolname = " +
-                               Session::quote_literal(role) + ";");
-            if (!has) return has;
-            if (!has->empty())
-                return fail(ErrorCode::refused,
-                            "the role " + role + " has a password that " + passfile_of(server_) + " does not know",
-                            "add the line *:*:*:" + role + ":PASSWORD there");
-            const auto password = random_secret();
-            lines += "*:*:*:" + role + ":" + password + "\n";
-            sql += "ALTER ROLE " + role + " PASSWORD " + Session::quote_literal(password) + ";\n";
-        }
-        if (lines.empty()) return std::string{"they have their passwords already"};
-        // The file first: a password that is set and lost would have to be set anew by hand.
-        if (auto added = steps_.add_passwords(server_, lines); !added) return added;
-        auto set = ask(server_, "postgres", sql);
-        return set ? Result<std::string>{"with passwords in " + passfile_of(server_)} : set;
+    // Members that were set up by hand or by an earlier release have not recorded where they connect from.
+    StepResult admit_members() {
+        const auto sessions =
+            query_as_superuser(server_,
+                               "SELECT DISTINCT application_name, host(client_addr) FROM pg_stat_activity "
+                               "WHERE usename = 'pgcm' AND client_addr IS NOT NULL");
+        if (!sessions) return fail(sessions.error());
+
+        std::string sql;
+        for (const auto& node : config_.nodes)
+            for (const auto& row : sessions->rows)
+                if (row.at(0) == postgres::session_name(node.name)) sql += agent::record_address_sql(node, *row.at(1));
+        for (const auto& address : agent::ip_addresses_of(address_))
+            sql += agent::record_address_sql(local_node(), address);
+        return change_admission(sql);
     }
 
-    Result<void> prepare_host() {
-        const auto there = read_file(request_.config_file);
-        if (!there) return fail(there.error());
-        const bool is_example = there->value_or("").find("\nrefused_until_edited") != std::string::npos;
-        auto written = steps_.step("configuration", "write " + request_.config_file, [&]() -> Result<std::string> {
-            if (*there && !is_example) return std::string{"it is there, and stays as it is"};
-            const auto node = request_.name.empty() ? short_host_name() : request_.name;
-            return steps_.write_configuration(
-                server_, for_this_host(toml_of(cluster_, node, address_, server_) + sync_section(), node, server_));
-        });
-        if (!written) return written;
-        return steps_.start_agent(server_);
+    // Runs the statements, and updates pg_hba.conf without waiting for the agent.
+    StepResult change_admission(const std::string& sql) {
+        const auto result = query_as_superuser(server_, sql + agent::admission_sql(config_), "pgcm");
+        if (!result) return fail(result.error());
+        auto block = agent::read_admission(config_, *result).block;
+        block.keeps_old_entries = true;  // the agent drops those of a removed node, after a grace period
+        return steps_->write_hba_block(block);
     }
 
-    // Who had standbys before knows whether commits should wait for them.
-    std::string sync_section() const {
-        if (standbys_.empty()) return {};
-        return "\n# \"off\" leaves synchronous_standby_names as it is.\n[sync]\nmode = \"off\"\n";
-    }
-
-    Result<std::string> invite() {
-        const auto config = config::load(request_.config_file);
-        if (!config) return fail(config.error());
-        const auto file = config::read_file(request_.config_file);
-        const auto members = config::members_of(*config, config->policy.members);
-        const auto passwords = read_file(passfile_of(server_));
-        if (!file || !members || !passwords) return fail("the configuration cannot be read");
-        std::string lines;
-        for (const auto& line : postgres::split(passwords->value_or(""), '\n'))
-            if (line.find(":pgcm:") != std::string::npos || line.find(":replicator:") != std::string::npos)
-                lines += line + "\n";
+    StepResult invite() {
+        const auto members = config::members_of(config_, config_.policy.members);
+        if (!members) return fail(members.error());
         const auto code = random_secret();
-        auto system = ask(server_, "postgres", "SELECT system_identifier FROM pg_control_system();");
-        if (!system) return system;
-        Invitation invitation{config::with_members(file->text, *members), lines, server_.version,
-                              system->substr(0, system->find('\n'))};
-        if (auto read = add_configuration(invitation); !read) return fail(read.error());
-        const auto role = std::string{invited_role};
-        const auto sql = fmt::format(
-            "{0}SELECT 'CREATE ROLE {1} LOGIN' WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = '{1}') \\gexec\n"
-            "SELECT format('ALTER ROLE {1} PASSWORD %L VALID UNTIL %L', {2}, now() + interval '{3}') \\gexec\n"
-            "ALTER ROLE {1} SET {4} = {5};\n",
-            unlogged, role, Session::quote_literal(password_of(code)), invited_for, invitation_setting,
-            Session::quote_literal(seal(invitation, code)));
-        auto invited = ask(server_, "postgres", sql);
-        if (!invited) return invited;
-        const bool is_v6 = address_.find(':') != std::string::npos;
-        steps_.done.join_line = fmt::format("echo {} | {}pgcm join {}:{}", code, is_superuser() ? "sudo " : "",
-                                            is_v6 ? "[" + address_ + "]" : address_, server_.port);
-        return std::string{};
-    }
+        auto verifier = postgres::scram_verifier(password_of(code));
+        if (!verifier) return verifier;
+        const auto expiry = query_as_superuser(server_, fmt::format("SELECT now() + interval '{}'", invited_for));
+        if (!expiry) return fail(expiry.error());
 
-    Result<void> add_configuration(Invitation& invitation) const {
-        const auto listed = ask(server_, "postgres", std::string{configuration_sql});
-        if (!listed) return fail(listed.error());
-        auto paths = postgres::split(*listed, '\n');
-        const auto folder = parent_of(paths.front()) + "/";
-        for (const auto& path : paths) {
-            if (path.empty()) continue;
-            if (!path.starts_with(folder) || path.find("/../") != std::string::npos) {
-                invitation.elsewhere.push_back(path);
-                continue;
-            }
-            const auto text = read_file(path);
-            if (!text) return fail(text.error());
-            invitation.files[path.substr(folder.size())] = text->value_or("");
-        }
-        return {};
+        const Invitation invitation{config::with_members(toml_, *members), roles_.passwords, server_.version,
+                                    state_.system_identifier};
+        auto admitted =
+            change_admission(fmt::format("ALTER ROLE {} LOGIN PASSWORD {} VALID UNTIL {};\n"
+                                         "DELETE FROM pgcm.invitation; INSERT INTO pgcm.invitation VALUES ({}, {});",
+                                         invited_role, literal(*verifier), literal(expiry->single().value_or("")),
+                                         literal(seal(invitation, code)), literal(request_.config_file)));
+        if (!admitted) return admitted;
+
+        const bool is_v6 = address_.find(':') != std::string::npos;
+        join_line_ = fmt::format("echo {} | {}pgcm join {}:{}", code, is_superuser() ? "sudo " : "",
+                                 is_v6 ? "[" + address_ + "]" : address_, server_.port);
+        return "";
     }
 
     const std::string cluster_;
     const SetUpRequest& request_;
-    HostSteps steps_;
+    const Conninfo caller_login_ = clear_postgres_environment();
     HostServer server_;
-    std::string address_;
+    ServerState state_;
+    std::string address_, toml_, join_line_;
+    config::Config config_;  // what toml_ means
+    bool keeps_configuration_ = false;
     std::vector<Setting> settings_;
-    std::vector<std::string> standbys_;
+    RolePlan roles_;
+    std::optional<HostSteps> steps_;
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <openssl/rand.h>
 
 #include <array>
+#include <boost/algorithm/hex.hpp>
 #include <memory>
 #include <new>
 #include <nlohmann/json.hpp>
@@ -16,26 +17,12 @@ using Bytes = std::vector<unsigned char>;
 using Digest = std::array<unsigned char, 32>;
 
 constexpr int nonce_size = 12, tag_size = 16;
-constexpr std::string_view schema = "pgcm.invitation/2";
+constexpr std::string_view schema = "pgcm.invitation/3";
 
 std::string hex(const unsigned char* bytes, std::size_t size) {
-    constexpr std::string_view digits = "0123456789abcdef";
     std::string text;
-    for (std::size_t i = 0; i < size; ++i) {
-        text += digits[bytes[i] >> 4U];
-        text += digits[bytes[i] & 15U];
-    }
+    boost::algorithm::hex_lower(bytes, bytes + size, std::back_inserter(text));
     return text;
-}
-
-std::optional<Bytes> from_hex(std::string_view text) {
-    const auto value = [](char digit) { return digit >= 'a' && digit <= 'f' ? digit - 'a' + 10 : digit - '0'; };
-    if (text.size() % 2 != 0 || text.find_first_not_of("0123456789abcdef") != std::string_view::npos)
-        return std::nullopt;
-    Bytes bytes;
-    for (std::size_t i = 0; i < text.size(); i += 2)
-        bytes.push_back(static_cast<unsigned char>(value(text[i]) * 16 + value(text[i + 1])));
-    return bytes;
 }
 
 // The code has 128 random bits, so that no slow function has to protect it.
@@ -68,6 +55,12 @@ bool cipher(bool encrypts, const Digest& key, const unsigned char* nonce, const 
 
 }  // namespace
 
+std::optional<std::string> from_hex(std::string_view text) try {
+    return boost::algorithm::unhex(std::string{text});
+} catch (const boost::algorithm::hex_decode_error&) {
+    return std::nullopt;
+}
+
 std::string random_secret() {
     std::array<unsigned char, 16> bytes{};
     if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1) throw std::bad_alloc{};
@@ -84,9 +77,7 @@ std::string seal(const Invitation& invitation, const std::string& code) {
                                      {"toml", invitation.toml},
                                      {"passwords", invitation.passwords},
                                      {"version", invitation.version},
-                                     {"system", invitation.system},
-                                     {"files", invitation.files},
-                                     {"elsewhere", invitation.elsewhere}}
+                                     {"system", invitation.system}}
                           .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
     Bytes sealed, nonce(nonce_size), tag(tag_size);
     if (RAND_bytes(nonce.data(), nonce_size) != 1 ||
@@ -97,24 +88,22 @@ std::string seal(const Invitation& invitation, const std::string& code) {
 
 Result<Invitation> unseal(const std::string& sealed, const std::string& code) try {
     const auto wrong = [] {
-        return fail(ErrorCode::refused, "the invitation was not made for this code",
-                    "`pgcm init` on a host of the cluster prints a new line to join with");
+        return fail(ErrorCode::refused, "could not decrypt the invitation with this code", new_invitation_hint);
     };
-    const auto bytes = from_hex(sealed);
+    const auto decoded = from_hex(sealed).value_or("");
+    const Bytes bytes{decoded.begin(), decoded.end()};
     constexpr auto head = nonce_size + tag_size;
-    if (!bytes || bytes->size() < head) return wrong();
-    Bytes text, tag{bytes->begin() + nonce_size, bytes->begin() + head};
-    if (!cipher(false, digest("seal", code), bytes->data(), Bytes{bytes->begin() + head, bytes->end()}, text,
-                tag.data()))
+    if (bytes.size() < head) return wrong();
+    Bytes text, tag{bytes.begin() + nonce_size, bytes.begin() + head};
+    if (!cipher(false, digest("seal", code), bytes.data(), Bytes{bytes.begin() + head, bytes.end()}, text, tag.data()))
         return wrong();
     const auto document = nlohmann::json::parse(text);
     if (document.at("schema") != schema)
         return fail(ErrorCode::refused, "the invitation is from another version of pgcm",
                     "install the same version on all hosts");
-    return Invitation{document.at("toml"),   document.at("passwords"), document.at("version"),
-                      document.at("system"), document.at("files"),     document.at("elsewhere")};
+    return Invitation{document.at("toml"), document.at("passwords"), document.at("version"), document.at("system")};
 } catch (const nlohmann::json::exception& error) {
-    return fail(std::string{"the invitation makes no sense: "} + error.what());
+    return fail(std::string{"could not parse the invitation: "} + error.what());
 }
 
 }  // namespace pgcm::bootstrap

@@ -1,28 +1,26 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
+#include "bootstrap/addresses.hpp"
+#include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
-#include "bootstrap/invitation.hpp"
+#include "bootstrap/inviting_cluster.hpp"
+#include "bootstrap/programs.hpp"
+#include "bootstrap/roles.hpp"
+#include "bootstrap/sql.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
-#include "os/files.hpp"
 #include "os/host_shutdown.hpp"
 #include "os/process.hpp"
 #include "output/json.hpp"
-#include "postgres/conninfo.hpp"
+#include "server/data_directory/auto_conf.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
 
-// The rest of a line that begins so; empty: there is none.
-std::string after(std::string_view text, std::string_view key) {
-    for (const auto& line : postgres::split(text, '\n'))
-        if (line.starts_with(key)) return line.substr(line.find_first_not_of(' ', key.size()));
-    return {};
-}
-
-// What somebody may miss in that server; empty: it is as it was made.
+// The objects that users have created in a server; NULL: none.
 constexpr std::string_view contents_sql = R"(
 SELECT string_agg(thing, ', ') FROM (
   SELECT 'the database ' || datname AS thing FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1')
@@ -30,274 +28,286 @@ SELECT string_agg(thing, ', ') FROM (
   UNION ALL SELECT 'the table ' || relname FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'm')) t;
 )";
 
+Result<std::string> system_identifier_of(const HostServer& server) {
+    auto output = output_of(program({server.bin_dir + "/pg_controldata", "-D", server.data_dir}, server.owner));
+    if (!output) return output;
+    for (const auto& line : postgres::split(*output, '\n'))
+        if (line.starts_with("Database system identifier:")) return line.substr(line.rfind(' ') + 1);
+    return fail("pg_controldata printed no system identifier for " + server.data_dir);
+}
+
+// An unused name under which a file or directory is kept when join replaces it.
+std::string backup_name(const std::string& path) {
+    auto name = path + ".before-pgcm";
+    for (int number = 2; exists(name).value_or(false); ++number) name = fmt::format("{}.before-pgcm-{}", path, number);
+    return name;
+}
+
 class Join {
   public:
-    Join(std::string host, std::string code, const SetUpRequest& request)
-        : host_(std::move(host)),
-          code_(std::move(code)),
-          name_(request.name),
+    Join(InvitingCluster cluster, Conninfo caller_login, const SetUpRequest& request)
+        : cluster_(std::move(cluster)),
+          caller_login_(std::move(caller_login)),
           request_(request),
-          steps_(request, "join") {
-        if (name_.empty()) name_ = short_host_name();
-        // "[2001:db8::1]:5432" has the address in brackets, for it has colons itself.
-        const bool brackets = host_.starts_with('[');
-        const auto end = brackets ? host_.find(']') : host_.find(':');
-        const auto colon = host_.find(':', std::min(end, host_.size()));
-        if (colon != std::string::npos && host_.find(':', colon + 1) == std::string::npos) {
-            port_ = host_.substr(colon + 1);
-            host_.resize(colon);
-        }
-        if (brackets) host_ = host_.substr(1, host_.find(']') - 1);
-    }
+          name_(node_name(request)),
+          address_(request.address.empty() ? cluster_.client_address : request.address) {}
 
     Result<SetUp> run() {
-        if (auto may = may_set_up(request_); !may) return fail(may.error());
-        if (auto asked = ask_cluster(); !asked) return fail(asked.error());
-        if (auto known = read_configuration(); !known) return fail(known.error());
-        if (auto place = look_at_place(); !place) return fail(place.error());
-        if (request_.agree && !request_.dry_run)
-            if (auto agreed = request_.agree(plan()); !agreed) return fail(agreed.error());
+        auto ready = check_name_and_address();
+        if (ready) ready = locate_server();
+        if (ready && server_.exists) ready = check_existing_server();
+        if (ready) ready = check_required_files();
+        if (ready) ready = plan_configuration();
+        if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
+        if (!ready) return fail(ready.error());
+
         if (!request_.dry_run) enter_server_scope();
-        if (auto ready = prepare(); !ready) return fail(ready.error());
-        if (auto member = become_member(); !member) return fail(member.error());
-        return std::move(steps_.done);
+        steps_.emplace(request_, "join", server_, config_);
+        prepare_host();
+        become_member();
+        return steps_->finish();
     }
 
   private:
-    Result<void> ask_cluster() {
-        auto psql = psql_invocation(
-            "", {"-h", host_, "-p", port_, "-U", std::string{invited_role}, "-d", "postgres"},
-            fmt::format("SELECT current_setting('{}'), host(inet_client_addr()), current_setting('port');",
-                        invitation_setting));
-        psql.environment = {{"PGPASSWORD", password_of(code_)}, {"PGCONNECT_TIMEOUT", "10"}};
-        const auto told = output_of(std::move(psql));
-        const auto again = "`pgcm init` on a host of the cluster prints a new line to join with";
-        if (!told && told.error().what.find("authentication failed") != std::string::npos)
-            return fail(ErrorCode::refused, host_ + " does not know this code: it is wrong, or has expired", again);
-        if (!told) {
-            const auto& what = told.error().what;
-            const auto at = what.find("connection to server");
-            if (at == std::string::npos)
-                return fail(ErrorCode::usage, "psql does not run on this host: " + what,
-                            "install PostgreSQL, in the version that the cluster has");
-            return fail(told.error().code, what.substr(at), "copy the whole line that pgcm init has printed");
-        }
-        const auto words = postgres::split(told->substr(0, told->find('\n')), '\t');
-        if (words.size() != 3) return fail(host_ + " has no invitation", again);
-        auto invitation = unseal(words[0], code_);
-        if (!invitation) return fail(invitation.error());
-        invitation_ = std::move(*invitation);
-        address_ = request_.address.empty() ? words[1] : request_.address;
-        their_port_ = words[2];
-        const bool on_loopback = host_.starts_with("127.") || host_ == "localhost";
-        return request_.address.empty() ? Result<void>{} : check_address(address_, on_loopback);
+    void prepare_host() {
+        auto& steps = *steps_;
+        steps.step("admission", "add this host to pg_hba.conf on the members", [&]() -> StepResult {
+            auto block = request_admission(cluster_, server_, config_);
+            if (!block) return fail(block.error());
+            hba_block_ = std::move(*block);
+            return cluster_.client_address;
+        });
+        const bool has_files = exists(server_.config_dir() + "/postgresql.conf").value_or(true);
+        if (!server_.exists && server_.is_debian_cluster() && !has_files)
+            steps.step("create", "create server " + server_.called(), [&] { return create_debian_cluster(); });
+        if (server_.exists && !is_standby_)
+            steps.step("make_room", "move the existing data directory aside", [&] { return move_server_aside(); });
+        if (is_standby_ && server_.runs)
+            steps.step("settings", "check the settings that a failover needs", [&] { return change_settings(); });
+        if (!is_standby_)
+            steps.step("take_over", "copy the configuration files of the primary", [&] { return install_files(); });
+        steps.step("pg_hba", "add pg_hba.conf entries for pgcm and replicator", [&] { return admit_members(); });
+        steps.step("passwords", "add the passwords to " + passfile_of(server_), [&] {
+            return server::with_detail(store_passwords(server_, cluster_.invitation.passwords, hosts_of(config_)), "");
+        });
+        steps.step("configuration", "write " + request_.config_file, [&] { return steps.write_configuration(toml_); });
     }
 
-    Result<void> read_configuration() {
-        const auto config = config::parse(invitation_.toml, "the invitation");
-        if (!config) return fail(config.error());
-        config_ = *config;
-        server_.version = invitation_.version;
-        server_.data_dir = config_.server.data_dir;
-        server_.bin_dir = config_.server.bin_dir;
-        // /etc/postgresql/15/main/postgresql.conf
-        const auto path = postgres::split(config_.server.config_file, '/');
-        if (path.size() == 6 && path[2] == "postgresql") server_.name = path[4];
-        if (!request_.data_dir.empty() && request_.data_dir != server_.data_dir) {
-            server_.data_dir = request_.data_dir;
-            server_.name = "";
-        }
-        if (!exists(server_.bin_dir + "/postgres").value_or(false))
-            return fail(ErrorCode::usage, "the cluster has PostgreSQL " + server_.version + ", and this host has not",
-                        "install it: apt-get install postgresql-" + server_.version);
-        return {};
+    void become_member() {
+        auto& steps = *steps_;
+        steps.step("copy", "clone the primary, and stream from it", [&]() -> StepResult {
+            // A standby that was removed, or whose join was interrupted, may have all that it needs.
+            if (is_standby_ && server_.runs && as_agent({"follow"})) return "no clone needed";
+            return is_standby_ ? as_agent({"demote", "--yes"})
+                               : as_agent({"demote", "--yes", "--method", "basebackup"});
+        });
+        // A node that the others cannot log in to must not become a voter.
+        steps.step("logins", "test the logins of pgcm and replicator", [&] {
+            return server::with_detail(test_local_logins(server_, *config_.find(*config_.local), address_), "");
+        });
+        steps.step("join", "add this node to the membership", [&] { return as_agent({"join"}); });
+        steps.start_agent();
+        steps.step("member_logins", "test the logins on the other members", [&] { return test_members(); });
     }
 
-    Result<void> look_at_place() {
-        const auto here = find_server(server_.data_dir);
-        if (!here) return fail(here.error());
-        server_.exists = here->exists;
-        server_.runs = here->runs;
-        server_.port = here->port;
-        const auto socket = config_.nodes.front().local_conninfo;
-        server_.socket_dir = socket ? socket->get("host").value_or("") : "";
+    // --- checks, which change nothing
+
+    const config::Node* listed_node() const {
         const auto name = NodeName::make(name_);
-        if (!name) return fail(name.error());
-        if (const auto* node = config_.find(*name); node != nullptr && node->conninfo.get("host") != address_)
-            return fail(ErrorCode::refused,
-                        "the cluster has a node " + name_ + " already, at " +
-                            node->conninfo.get("host").value_or("another address"),
-                        "give this one another name: --name NAME; or take the old one out: pgcm remove " + name_);
-        if (!server_.exists) return {};
-        const auto control = output_of(control_data());
-        if (!control) return fail(control.error());
-        aside_ = free_name(server_.data_dir + ".before-pgcm");
-        const bool was_here = after(*control, "Database system identifier:") == invitation_.system;
-        is_ours_ = was_here && exists(server_.data_dir + "/standby.signal").value_or(false);
-        if (is_ours_) return {};
-        for (const auto& path : invitation_.elsewhere)
-            if (!exists(path).value_or(true))
-                return fail(ErrorCode::refused,
-                            "the configuration of the primary names " + path + ", which is not here",
-                            "make it on this host, too");
-        // Its data may be the newest that there are.
-        const auto is_listed = [&](const config::Node& node) {
-            return node.name.str() == name_ || node.conninfo.get("host") == address_;
-        };
-        if (was_here && std::ranges::any_of(config_.nodes, is_listed))
-            return fail(ErrorCode::refused,
-                        "this host is a member of the cluster already, and its server is no standby",
-                        "if its agent does not run, start it: systemctl start pgcm-watch; `pgcm status` tells more");
-        if (was_here && !server_.runs) return {};
-        if (was_here)
-            return fail(
-                ErrorCode::refused,
-                "the server of this host is a primary that left the cluster, and may have what no other node has",
-                "stop it, and pgcm join keeps its data directory beside the new one");
-        // It has never been started, or was looked at before an interruption.
-        if (!exists(server_.data_dir + "/postmaster.opts").value_or(true) || exists(found_empty()).value_or(false))
-            return {};
-        if (!server_.runs)
-            return fail(ErrorCode::refused, server_.data_dir + " has a server that does not run, and may hold anything",
-                        "start it, so that pgcm can look; or move the directory away");
-        const auto contents = ask(server_, "postgres", std::string{contents_sql});
-        if (!contents) return fail(contents.error());
-        const auto things = contents->substr(0, contents->find('\n'));
-        if (things.empty()) return {};
-        return fail(ErrorCode::refused, "the server of this host is not empty: it has " + things,
-                    "move its data directory " + server_.data_dir + " away first");
+        return name ? cluster_.config.find(*name) : nullptr;
     }
 
-    Invocation control_data() const {
-        Invocation control;
-        control.argv = {server_.bin_dir + "/pg_controldata", "-D", server_.data_dir};
-        control.c_locale = true;
-        return control;
+    Result<void> check_name_and_address() const {
+        if (const auto name = NodeName::make(name_); !name) return fail(name.error());
+        const bool on_loopback = cluster_.client_address.starts_with("127.") || cluster_.client_address == "::1";
+        if (!request_.address.empty())
+            if (auto usable = check_address(address_, on_loopback); !usable) return usable;
+
+        const auto* node = listed_node();
+        if (node == nullptr || node->conninfo.get("host") == address_) return {};
+        return fail(ErrorCode::refused,
+                    fmt::format("the cluster already has a node {}, at {}", name_,
+                                node->conninfo.get("host").value_or("another address")),
+                    "choose another name with --name NAME, or remove the old node: pgcm remove " + shell_quoted(name_));
     }
 
-    std::string plan() const {
-        auto text =
-            fmt::format("This host will be the node {} of the cluster \"{}\", a standby with a copy of all its data.",
-                        name_, config_.cluster);
-        if (server_.exists && !is_ours_)
-            text += fmt::format("\nThe server that this host has is stopped, and its directory is kept as {}.", aside_);
-        return text;
+    Result<void> locate_server() {
+        const auto& theirs = cluster_.config.server;
+        const auto installation = find_installation(cluster_.invitation.version, theirs.bin_dir);
+        if (!installation) return fail(installation.error());
+        auto found =
+            find_server(request_.data_dir.empty() ? theirs.data_dir : request_.data_dir, installation->bin_dir);
+        if (!found) return fail(found.error());
+        server_ = std::move(*found);
+        server_.version = installation->version;
+        server_.bin_dir = installation->bin_dir;
+
+        // /etc/postgresql/15/main/postgresql.conf
+        const auto path = postgres::split(theirs.config_file, '/');
+        const bool is_debian_cluster =
+            path.size() == 6 && path[2] == "postgresql" && server_.data_dir == theirs.data_dir;
+        server_.name = is_debian_cluster ? path[4] : "";
+        return server_.runs ? find_superuser(server_, caller_login_) : Result<void>{};
+    }
+
+    Result<void> check_existing_server() {
+        const auto system = system_identifier_of(server_);
+        if (!system) return fail(system.error());
+        if (*system != cluster_.invitation.system) return check_server_is_empty();
+        is_standby_ = exists(server_.data_dir + "/standby.signal").value_or(false);
+        if (is_standby_) return {};
+
+        // A former primary may have the newest data.
+        if (listed_node() != nullptr || hosts_of(cluster_.config).contains(address_))
+            return fail(ErrorCode::refused,
+                        "this host is already a member of the cluster, and its server is not a standby",
+                        "if its agent is not running, start it: systemctl start pgcm-watch");
+        if (!server_.runs) return {};
+        return fail(ErrorCode::refused,
+                    "the local server is a primary that left the cluster, and may have data that no member has",
+                    "stop it and run pgcm join again; its data directory will be kept");
     }
 
     std::string found_empty() const { return server_.data_dir + "/pgcm.found-empty"; }
 
-    // What another text is to take the place of.
-    static Result<void> keep_beside(const std::string& path, const std::string& next) {
-        const auto text = read_file(path);
-        if (!text) return fail(text.error());
-        if (!*text || **text == next) return {};
-        return write_file(free_name(path + ".before-pgcm"), **text);
+    Result<void> check_server_is_empty() const {
+        const bool never_started = !exists(server_.data_dir + "/postmaster.opts").value_or(true);
+        if (never_started || exists(found_empty()).value_or(false)) return {};
+        if (!server_.runs)
+            return fail(ErrorCode::refused,
+                        "cannot check whether the server in " + server_.data_dir + " is empty: it is not running",
+                        "start it, or move the directory away");
+
+        const auto contents = query_as_superuser(server_, std::string{contents_sql});
+        if (!contents) return fail(contents.error());
+        const auto objects = contents->single();
+        if (!objects) return {};
+        return fail(ErrorCode::refused, "the local server is not empty: it has " + *objects,
+                    "stop it, and move its data directory " + server_.data_dir + " away");
     }
 
-    // postgresql.conf, pg_hba.conf, and what they include. Only the port stays this host's own. Where they belong into
-    // the data directory, the copy of the data finds them there.
-    Result<std::string> take_over_files() {
-        for (auto [name, text] : invitation_.files) {
-            const auto path = server_.config_dir() + "/" + name;
-            if (name == "postgresql.conf" && server_.port != their_port_)
-                text += fmt::format("\nport = {}  # of this host alone\n", server_.port);
-            if (auto made = make_own(parent_of(path)); !made) return fail(made.error());
-            if (!is_new_)
-                if (auto kept = keep_beside(path, text); !kept) return fail(kept.error());
-            if (auto written = write_file(path, text); !written) return fail(written.error());
+    Result<void> check_required_files() const {
+        if (const auto passfile = read_passfile(server_); !passfile) return fail(passfile.error());
+        if (is_standby_) return {};
+        for (const auto& path : cluster_.external_files)
+            if (!exists(path).value_or(true))
+                return fail(ErrorCode::refused,
+                            "the configuration of the primary needs " + path + ", which is missing here",
+                            "create that file on this host");
+        return {};
+    }
+
+    Result<void> plan_configuration() {
+        toml_ = for_this_host(cluster_.toml, name_, server_);
+        const auto set = [&](std::string_view section, std::string_view key, const std::string& value) {
+            toml_ = config::with_value(toml_, section, key, value.empty() ? "" : config::toml_readable(value));
+        };
+        if (server_.data_dir != cluster_.config.server.data_dir) {
+            set("postgres", "data_dir", server_.data_dir);
+            set("postgres", "config_file", "");
         }
-        return server_.config_dir();
+        if (server_.bin_dir != cluster_.config.server.bin_dir) set("postgres", "bin_dir", server_.bin_dir);
+        if (address_.starts_with("127.")) set("serve", "listen", http_address(address_));
+
+        // A clone gets the primary's unix_socket_directories.
+        auto standby = server_;
+        if (const auto& socket = cluster_.primary.local_conninfo; socket && !(is_standby_ && server_.runs))
+            standby.socket_dir = socket->get("host").value_or(server_.socket_dir);
+        if (listed_node() == nullptr) toml_ += "\n" + node_section(name_, address_, standby, cluster_.primary.conninfo);
+        return config::parse(toml_, request_.config_file, {name_, ""}).map([&](const config::Config& parsed) {
+            config_ = parsed;
+        });
     }
 
-    static std::string free_name(const std::string& wanted) {
-        auto name = wanted;
-        for (int number = 2; exists(name).value_or(false); ++number) name = fmt::format("{}-{}", wanted, number);
-        return name;
+    std::string plan() const {
+        auto text = fmt::format("This host will be the standby {} of cluster \"{}\".", name_, config_.cluster);
+        if (server_.exists && !is_standby_)
+            text += fmt::format("\nIts server will be stopped, and the data directory kept as {}.",
+                                backup_name(server_.data_dir));
+        return text;
     }
 
-    Result<void> configure() {
-        if (!is_ours_)
-            return steps_.step("take_over", "take over the configuration of the primary",
-                               [&] { return take_over_files(); });
-        const auto hba_file = server_.config_dir() + "/pg_hba.conf";
-        return steps_.step("pg_hba", "let pgcm's roles in", [&] { return steps_.let_roles_in(server_, hba_file); });
+    // --- steps
+
+    // Only its files in /etc are needed.
+    StepResult create_debian_cluster() {
+        if (auto done = create_server(server_); !done) return fail(done.error());
+        const auto created = find_server(server_.data_dir, server_.bin_dir);
+        if (!created) return fail(created.error());
+        server_.port = created->port;
+        has_default_files_ = true;
+
+        auto done = remove_tree(server_.data_dir);
+        if (done) done = plan_configuration();
+        return server::with_detail(done, "port " + server_.port);
     }
 
-    // A directory of the server's user; being there is fine.
-    Result<void> make_own(const std::string& path) const {
-        if (exists(path).value_or(true)) return {};
-        if (auto made = make_directories(path); !made) return made;
-        return is_superuser() ? give_away(path, **account_of(server_.owner)) : Result<void>{};
+    StepResult move_server_aside() {
+        const auto backup = backup_name(server_.data_dir);
+        auto done = write_file(found_empty(), "pgcm join has checked this server\n");
+        if (done && server_.runs) done = steps_->stop_server();
+        if (done) done = rename_durably(server_.data_dir, backup);
+        return server::with_detail(done, "kept as " + backup);
     }
 
-    Result<void> prepare() {
-        if (!server_.exists && !server_.name.empty() &&
-            !exists(server_.config_dir() + "/postgresql.conf").value_or(true)) {
-            auto made = steps_.step("create", "make the server " + server_.called(), [&]() -> Result<std::string> {
-                if (auto done = create_server(server_); !done) return fail(done.error());
-                const auto now = find_server(server_.data_dir);
-                if (!now) return fail(now.error());
-                server_.port = now->port;
-                // Only its files in /etc are of use.
-                if (auto done = remove_tree(server_.data_dir); !done) return fail(done.error());
-                is_new_ = true;
-                return "port " + server_.port;
-            });
-            if (!made) return made;
+    StepResult change_settings() const {
+        const auto settings = missing_settings(server_, address_);
+        if (!settings) return fail(settings.error());
+        const auto done = set_settings(server_, *settings);
+        return done && need_restart(*settings) ? *done + "; takes effect after a restart" : done;
+    }
+
+    Result<void> install_file(const std::string& path, const std::string& text) const {
+        if (auto made = create_directory_for(server_, parent_of(path)); !made) return made;
+        const auto old_text = [&] {
+            const AsOwner owner{parent_of(path)};
+            return read_file(path);
+        }();
+        if (!old_text) return fail(old_text.error());
+        if (*old_text == text) return {};
+        if (*old_text && !has_default_files_)
+            if (auto kept = write_file(backup_name(path), **old_text); !kept) return kept;
+        return write_file(path, text);
+    }
+
+    // The clone keeps the configuration files that it finds in the data directory.
+    StepResult install_files() const {
+        auto files = cluster_.files;
+        auto auto_conf = cluster_.auto_conf;
+        const auto set_for_this_host = [&](const std::string& name, const std::string& value,
+                                           const std::string& of_primary) {
+            if (value == of_primary) return;
+            files["postgresql.conf"] +=
+                fmt::format("\n{} = {}  # for this host only\n", name, server::configuration_quoted(value));
+            if (server::parameter_in(auto_conf, name)) auto_conf = server::with_parameters(auto_conf, {{name, value}});
+        };
+        set_for_this_host("port", server_.port, cluster_.port);
+        set_for_this_host("listen_addresses", listen_addresses_for_standby(cluster_.listen_addresses, address_),
+                          cluster_.listen_addresses);
+
+        auto done = create_directory_for(server_, parent_of(server_.data_dir));
+        if (done) done = create_directory_for(server_, server_.config_dir());
+        for (const auto& [name, text] : files)
+            if (done) done = install_file(server_.config_dir() + "/" + name, text);
+        if (done && auto_conf != cluster_.auto_conf)
+            done = install_file(server_.data_dir + "/postgresql.auto.conf", auto_conf);
+        return server::with_detail(done, server_.config_dir());
+    }
+
+    StepResult admit_members() {
+        const auto& file = cluster_.hba_file;
+        hba_block_.file = is_absolute(file) ? file : server_.config_dir() + "/" + file;
+        if (server_.runs) {
+            const auto own = query_as_superuser(server_, "SELECT current_setting('hba_file'), current_setting('ssl')");
+            if (!own) return fail(own.error());
+            hba_block_.file = own->single().value_or("");
+            hba_block_.requires_tls = hba_block_.requires_tls && own->rows.at(0).at(1) == "on";
         }
-        // Elsewhere than on Debian nobody has made the directory above it.
-        if (!request_.dry_run)
-            if (auto made = make_own(parent_of(server_.data_dir)); !made) return made;
-        if (server_.exists && !is_ours_) {
-            auto moved = steps_.step("make_room", "put the server of this host aside", [&]() -> Result<std::string> {
-                if (auto noted = write_file(found_empty(), "pgcm join looked at this server\n"); !noted)
-                    return fail(noted.error());
-                if (server_.runs)
-                    if (auto stopped = stop_server(server_); !stopped) return fail(stopped.error());
-                server_.runs = false;
-                if (auto done = rename_durably(server_.data_dir, aside_); !done) return fail(done.error());
-                return "it is kept as " + aside_;
-            });
-            if (!moved) return moved;
-        }
-        if (is_ours_ && server_.runs) {
-            auto set = steps_.step("settings", "make the settings fit for a failover", [&]() -> Result<std::string> {
-                const auto settings = missing_settings(server_);
-                if (!settings) return fail(settings.error());
-                const auto done = set_settings(server_, *settings);
-                return done && need_restart(*settings) ? *done + "; in force after the next start" : done;
-            });
-            if (!set) return set;
-        }
-        auto configured = configure();
-        if (!configured) return configured;
-        auto known = steps_.step("passwords", "write the passwords into " + passfile_of(server_),
-                                 [&] { return steps_.add_passwords(server_, invitation_.passwords); });
-        if (!known) return known;
-        return steps_.step("configuration", "write " + request_.config_file,
-                           [&] { return steps_.write_configuration(server_, toml()); });
+        return steps_->write_hba_block(hba_block_);
     }
 
-    std::string toml() const {
-        using config::toml_readable;
-        using config::with_value;
-        auto text = for_this_host(invitation_.toml, name_, server_);
-        if (server_.data_dir != config_.server.data_dir) {
-            text = with_value(text, "postgres", "data_dir", toml_readable(server_.data_dir));
-            text = with_value(text, "postgres", "config_file", "");
-        }
-        if (address_.starts_with("127."))
-            text = with_value(text, "serve", "listen", toml_readable(http_address(address_)));
-        const auto name = NodeName::make(name_);
-        if (config_.find(*name) != nullptr) return text;
-        const auto conninfo =
-            postgres::Conninfo::parse("")->set("host", address_).set("port", server_.port).set("user", "pgcm");
-        return text + fmt::format("\n[[node]]\nname = {}\nconninfo = {}\nlocal_conninfo = {}\n", toml_readable(name_),
-                                  toml_readable(conninfo.str()), toml_readable("host=" + server_.socket_dir));
-    }
-
-    // pgcm as the user of the server, who has the passwords. Its steps are told as if they were ours.
-    Result<std::string> as_agent(const std::vector<std::string>& words) const {
+    // Runs pgcm as the server's owner, and reports its steps as ours.
+    StepResult as_agent(const std::vector<std::string>& words) const {
         Invocation pgcm;
         pgcm.argv = {own_program(), "--config", request_.config_file, "--json"};
         pgcm.argv.insert(pgcm.argv.end(), words.begin(), words.end());
@@ -316,33 +326,39 @@ class Join {
         return fail(wrong.value_or(to_error(*ended, pgcm)));
     }
 
-    Result<void> become_member() {
-        auto copied = steps_.step("copy", "copy the data, and follow the primary", [&]() -> Result<std::string> {
-            // A standby that was removed, or whose join was interrupted, may have all that it needs.
-            if (is_ours_ && server_.runs && as_agent({"follow"})) return std::string{"it has the data already"};
-            return is_ours_ ? as_agent({"demote", "--yes"}) : as_agent({"demote", "--yes", "--method", "basebackup"});
-        });
-        if (!copied) return copied;
-        auto listed = steps_.step("join", "become a member of the cluster", [&] { return as_agent({"join"}); });
-        if (!listed) return listed;
-        return steps_.start_agent(server_);
+    // A member that is down does not fail the join: this host may be its replacement.
+    StepResult test_members() const {
+        std::vector<std::string> down;
+        for (const auto& node : config_.nodes) {
+            if (node.name == config_.local) continue;
+            const auto tested = test_remote_logins(server_, node, Unreachable::passes);
+            if (!tested) return fail(tested.error());
+            if (!*tested) down.push_back(node.name.str());
+        }
+        return down.empty() ? "" : fmt::format("unreachable, not tested: {}", fmt::join(down, ", "));
     }
 
-    std::string host_, port_ = "5432", code_, name_;
+    const InvitingCluster cluster_;
+    const Conninfo caller_login_;
     const SetUpRequest& request_;
-    HostSteps steps_;
-    Invitation invitation_;
-    config::Config config_;
+    const std::string name_, address_;
     HostServer server_;
-    std::string address_, aside_, their_port_;
-    bool is_ours_ = false;  // a copy of the cluster that was begun before
-    bool is_new_ = false;   // its files are as they were made
+    std::string toml_;
+    config::Config config_;  // what toml_ means
+    agent::HbaBlock hba_block_;
+    bool is_standby_ = false;         // of this cluster already
+    bool has_default_files_ = false;  // which need no backup
+    std::optional<HostSteps> steps_;
 };
 
 }  // namespace
 
 Result<SetUp> join(const std::string& host, const std::string& code, const SetUpRequest& request) {
-    return Join(host, code, request).run();
+    if (auto allowed = may_set_up(request); !allowed) return fail(allowed.error());
+    auto caller_login = clear_postgres_environment();
+    auto cluster = contact_cluster(host, code);
+    if (!cluster) return fail(cluster.error());
+    return Join(std::move(*cluster), std::move(caller_login), request).run();
 }
 
 }  // namespace pgcm::bootstrap

@@ -6,7 +6,7 @@ import signal
 import tempfile
 from pathlib import Path
 
-from cluster import PGCM, Cluster, Node, living
+from cluster import PGCM, SERVER, Cluster, Node, living
 from processes import processes_of, run, signal_all
 from waiting import until
 
@@ -15,7 +15,8 @@ class LocalNode(Node):
     def __init__(self, name, address, cluster):
         super().__init__(name, {"port": 0, "socket": "", "http": f"{address}:9889", "netns": "", "host": address},
                          cluster)
-        self.state, self.server_log = self.dir / "data.pgcm", self.data / "startup.log"
+        self.state = self.dir / "data.pgcm"
+        self.server_log = self.state / "server.log"
         self.options = ["--name", name, "--address", address, "--pgdata", self.data]
 
     @property
@@ -25,7 +26,8 @@ class LocalNode(Node):
 
     def in_network(self, *command):
         """As the owner of the cluster."""
-        return [*self.cluster.become_owner, "env", "--chdir=/", f"HOME={self.cluster.dir}", *map(str, command)]
+        path = [f"PATH={SERVER}:{os.environ['PATH']}"] if SERVER else []
+        return [*self.cluster.become_owner, "env", "--chdir=/", f"HOME={self.cluster.dir}", *path, *map(str, command)]
 
     def pgcm(self, program, *words):
         return super().pgcm(self.cluster.program, *words)

@@ -4,7 +4,6 @@ import json
 import re
 
 from cluster import PGCM
-from readme_test import inline, section
 from scenario import Scenario, main
 from waiting import until
 
@@ -44,7 +43,6 @@ class Newcomer(Hosts):
 
     def test_1_one_command_a_host(self):
         p1, p2, p3, _ = self.cluster
-        self.assertIn("sudo pgcm init\n", section("Start a cluster"))
         planned = self.sh(p1, "sudo pgcm init --dry-run").out
         self.assertIn('"planned"', planned)
         self.assertEqual(self.sh(p1, "pg_lsclusters -h").out, "", "a dry run makes nothing")
@@ -103,7 +101,7 @@ class Newcomer(Hosts):
         self.assertIn(f"{primary} is the primary", self.agent(p2, f"remove {primary} --yes", 5).err)
         gone, stays = (p1, p3) if primary != "p1" else (p3, p1)
         left = [name for name in ("p1", "p2", "p3") if name != gone.name]
-        self.sh(stays, inline(section("Start a cluster"), "pgcm remove").replace("pgcm", "sudo -u postgres pgcm").replace("p3", gone.name) + " --yes")
+        self.agent(stays, f"remove {gone.name} --yes")
         self.healthy(stays, *left)
         until("the end of its agent", lambda: gone.shell("systemctl is-active pgcm-watch").out in ("inactive\n", "failed\n"))
         self.assertIn("no member of the cluster any more", self.agent(gone, "watch", 5).err)
@@ -111,7 +109,7 @@ class Newcomer(Hosts):
         line = self.sh(self.cluster[primary], "sudo pgcm init --yes").out
         self.sql(gone, "SELECT pg_promote()")
         self.sh(gone, "sudo -u postgres psql -c 'SET synchronous_commit = local' -c 'CREATE TABLE precious ()'")
-        self.assertIn("may have what no other node has", self.sh(gone, line, 5).err)
+        self.assertIn("may have data that no member has", self.sh(gone, line, 5).err)
         self.sh(gone, f"pg_ctlcluster {self.cluster.version} main stop")
         self.sh(gone, line)
         self.assertIn("main.before-pgcm", self.sh(gone, f"ls /var/lib/postgresql/{self.cluster.version}").out, "nothing is deleted")
@@ -132,18 +130,18 @@ class Newcomer(Hosts):
         before = p4.shell(files).out
         wrong = re.sub(r"echo \w+", "echo " + 32 * "0", line)
         self.assertIn("it is wrong, or has expired", self.sh(p4, wrong, 5).err)
-        self.assertIn("has no code to join with", self.sh(p4, line.replace("echo ", "echo x"), 2).err)
-        self.assertIn("has a node p2 already", self.sh(p4, line + " --name p2", 5).err)
-        for address, says in (("127.0.0.1", "no other host finds this one at 127.0.0.1"), ("p4", "at 127.0.1.1, where p4 leads here"),
-                              ("10.77.0.99", "10.77.0.99 is no address of this host"), ("none.invalid", "leads to no address")):
+        self.assertIn("could not read an invitation code", self.sh(p4, line.replace("echo ", "echo x"), 2).err)
+        self.assertIn("already has a node p2", self.sh(p4, line + " --name p2", 5).err)
+        for address, says in (("127.0.0.1", "127.0.0.1 is a loopback address"), ("p4", "p4 (127.0.1.1) is a loopback address"),
+                              ("10.77.0.99", "10.77.0.99 is not an address of this host"), ("none.invalid", "could not resolve host name")):
             self.assertIn(says, self.sh(p4, f"{line} --address {address}", 2).err)
         self.sh(p4, "mount -t tmpfs tmpfs /usr/lib/postgresql")
-        self.assertIn("install PostgreSQL, in the version that the cluster has", self.sh(p4, line, 2).err)
+        self.assertIn(f"apt-get install postgresql-{self.cluster.version}", self.sh(p4, line, 2).err)
         server = f"/usr/lib/postgresql/{self.cluster.version}/bin/postgres"
         self.sh(p4, f"umount /usr/lib/postgresql && mv {server} /root")
-        self.assertIn(f"the cluster has PostgreSQL {self.cluster.version}, and this host has not", self.sh(p4, line, 2).err)
+        self.assertIn(f"could not find PostgreSQL {self.cluster.version}", self.sh(p4, line, 2).err)
         self.sh(p4, f"mv /root/postgres {server}")
-        self.assertIn("nothing can be adopted", self.sh(p4, "sudo pgcm init --adopt --yes", 5).err)
+        self.assertIn("cannot adopt server", self.sh(p4, "sudo pgcm init --adopt --yes", 5).err)
         self.assertEqual(p4.shell(files).out, before)
         small = "mount -t tmpfs -o mode=755,size={} tmpfs /var/lib/postgresql && chown postgres: /var/lib/postgresql"
         for size, code, says in (("20m", 1, "No space left on device"), ("70m", 5, "there is no room for a second copy")):
@@ -153,7 +151,7 @@ class Newcomer(Hosts):
         self.sh(p4, f"pg_createcluster {self.cluster.version} main && pg_ctlcluster {self.cluster.version} main start")
         self.sql(p4, "CREATE TABLE precious ()")
         self.assertIn("the table precious", self.sh(p4, line, 5).err)
-        self.assertIn("is a member of the cluster already", self.sh(primary, line, 5).err, "and goes on as the primary")
+        self.assertIn("is already a member of the cluster", self.sh(primary, line, 5).err, "and goes on as the primary")
         self.assertIn("a standby", self.sh(next(node for node in self.cluster if node not in (primary, p4)), "sudo pgcm init --yes", 5).err)
         self.sql(p4, "DROP TABLE precious")
         self.sql(primary, "ALTER ROLE pgcm_join VALID UNTIL 'yesterday'")
@@ -210,7 +208,6 @@ class Adopted(Hosts):
         before = [self.sh(node, files).out for node in self.cluster]
         started = self.sql(p1, "SELECT pg_postmaster_start_time()")
         self.assertIn("set max_slot_wal_keep_size = 16GB\"", self.sh(p1, "sudo pgcm init --dry-run").err)
-        self.assertIn("init --adopt", section("Adopt an existing cluster"))
         rival = "sudo -u postgres env PGAPPNAME='Patroni heartbeat' psql -c 'SELECT pg_sleep(60)'"
         self.sh(p1, f"(setsid {rival} >/dev/null 2>&1 &)")
         until("the other tool", lambda: self.sql(p1, "SELECT count(*) FROM pg_stat_activity WHERE application_name ~ 'Patroni'") == "1")

@@ -5,14 +5,7 @@
 namespace pgcm::bootstrap {
 namespace {
 
-const Invitation some{"[cluster]\nname = \"größe\"\n",
-                      "*:*:*:pgcm:secret\n",
-                      "15",
-                      "7512345678901234567",
-                      {{"postgresql.conf",
-                        "# gr\xf6\xdf"
-                        "er\nwork_mem = 12MB\n"}},
-                      {"/etc/ssl/a.key"}};
+const Invitation some{"[cluster]\nname = \"größe\"\n", {{"pgcm", "secret"}}, "15", "7512345678901234567"};
 
 TEST(Invitation, comes_back_with_its_code_alone) {
     const auto code = random_secret();
@@ -23,9 +16,6 @@ TEST(Invitation, comes_back_with_its_code_alone) {
     EXPECT_EQ(back->passwords, some.passwords);
     EXPECT_EQ(back->version, some.version);
     EXPECT_EQ(back->system, some.system);
-    EXPECT_EQ(back->elsewhere, some.elsewhere);
-    // People write comments in any encoding.
-    EXPECT_TRUE(back->files.at("postgresql.conf").ends_with("\nwork_mem = 12MB\n"));
     EXPECT_EQ(unseal(sealed, random_secret()).error().code, ErrorCode::refused);
 }
 

@@ -1,0 +1,51 @@
+#include "bootstrap/debian_units.hpp"
+
+#include <fmt/format.h>
+
+#include "bootstrap/programs.hpp"
+
+namespace pgcm::bootstrap {
+namespace {
+
+// In both, {0} is the pg_ctlcluster command for the server.
+constexpr std::string_view reload_drop_in = R"(# Written by pgcm. Reloads the server also when pgcm has started it.
+[Service]
+ExecReload=-{0} reload
+)";
+
+constexpr std::string_view instance_drop_in =
+    R"(# Written by pgcm, whose agent starts and stops this server outside of this unit.
+[Unit]
+Description=PostgreSQL Cluster %i (managed by pgcm-watch.service)
+# Do not remain in the state "failed" after a refused start, or after pgcm has stopped the server.
+CollectMode=inactive-or-failed
+
+[Service]
+ExecStartPre=/bin/sh -c 'if {0} status >/dev/null; then \
+    echo "pgcm runs this server. To restart it: sudo pgcm restart NODE"; exit 1; fi'
+# Once the server of this unit has exited, a running server is one that pgcm has started.
+ExecStop=
+ExecStop=/bin/sh -c 'test -z "$$MAINPID" || exec {0} stop -m fast'
+)";
+
+Result<void> write_drop_in(const std::string& unit, const std::string& text) {
+    const auto folder = "/etc/systemd/system/" + unit + ".service.d";
+    if (auto made = make_directories(folder, 0755); !made) return made;
+    return write_file(folder + "/pgcm.conf", text, std::nullopt, 0644);
+}
+
+}  // namespace
+
+Result<void> adapt_debian_units(const HostServer& server) {
+    const auto instance = server.version + "-" + server.name;
+    const auto control = "/usr/bin/pg_ctlcluster --skip-systemctl-redirect " + instance;
+
+    auto done = write_file(server.config_dir() + "/start.conf",
+                           "# pgcm's agent starts this server after it has checked the other nodes.\nmanual\n");
+    if (done) done = write_drop_in("postgresql", fmt::format(reload_drop_in, control));
+    if (done) done = write_drop_in("postgresql@" + instance, fmt::format(instance_drop_in, control));
+    if (done) done = run_program(program({"systemctl", "daemon-reload"}));
+    return done;
+}
+
+}  // namespace pgcm::bootstrap
