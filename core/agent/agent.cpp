@@ -254,6 +254,7 @@ asio::awaitable<void> Agent::watch() {
             around_.log.say(Level::error, "bug", "restarting a probe that ended with an exception: " + bug);
         });
     if (action_executor_) asio::co_spawn(io_, keep_host_current(), rethrow);
+    if (options_.for_real() && config_.server.managed) hba_updater_.start();
     tell_ready();
     while (!stopping_) {
         tick_.expires_after(scans_.until_next(around_.clock.now()));
@@ -303,6 +304,7 @@ void Agent::stop() {
     stopping_ = true;
     if (lease_executor_) lease_executor_->stop();
     if (hooks_) hooks_->stop();
+    hba_updater_.stop();
     observer_.prober().stop();
     abandon_.emit(asio::cancellation_type::terminal);
     tick_.cancel();

@@ -3,6 +3,7 @@
 #include <random>
 
 #include "agent/alert_filter.hpp"
+#include "agent/hba_updater.hpp"
 #include "agent/hooks.hpp"
 #include "agent/host_checks.hpp"
 #include "agent/journal_writer.hpp"
@@ -96,6 +97,7 @@ class Agent {
     std::optional<FileLock> operation_lock_;
     JournalWriter journal_writer_;
     std::unique_ptr<Hooks> hooks_;  // null where none are run
+    HbaUpdater hba_updater_{io_.get_executor(), config_, observer_.resolver(), around_.clock, around_.log};
 
     failover::Failover failover_;
     LoopPoster poster_;
