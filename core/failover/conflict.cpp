@@ -70,7 +70,7 @@ ConflictOutcome resolve_conflict(DecisionContext& context) {
 
     // A primary that somebody promoted by hand beside it has no lease, and is stopped by its own agent.
     const auto eligible = contenders(context);
-    const auto stays = context.under_lease() && has_lease(context) ? local.node : keeper(eligible, policy);
+    const auto stays = has_lease(context) ? local.node : keeper(eligible, policy);
     if (!stays) return stay(Rule::conflict_undecided, {}, {{"keep", std::string(name_of(policy.keep))}});
     if (*stays == local.node) return stay(Rule::conflict_keeps, local.node);
 

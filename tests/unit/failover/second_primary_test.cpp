@@ -24,7 +24,7 @@ struct SecondPrimary : testing::Test, SmallCluster {
 
 TEST_F(SecondPrimary, StepsDownAfterPromotingItself) {
     promote(b());
-    EXPECT_TRUE(after(1s).decision.says.unelected);
+    EXPECT_TRUE(after(2 * (policy.scan_period + policy.probe_timeout)).decision.says.unelected);
     EXPECT_TRUE(after(1min).does(ActionKind::rejoin));
     EXPECT_EQ(decision.actions.front().node, called("a"));
 }
@@ -84,6 +84,13 @@ TEST_F(SecondPrimary, InterruptedPromotionStays) {
     EXPECT_FALSE(after(1s).gives(Rule::conflict_keeps));
     view.operation->operation = "promote";
     EXPECT_TRUE(after(1s).gives(Rule::conflict_keeps));
+}
+
+TEST_F(SecondPrimary, WithoutMemoryTheNewerTimelineStays) {
+    become_incumbent();
+    state = {};
+    b().mark = PromotionMark{"of b", Timeline{1}, 0};
+    EXPECT_TRUE(after(1s).after(1min).does(ActionKind::rejoin));
 }
 
 TEST_F(SecondPrimary, IncumbentStays) {
