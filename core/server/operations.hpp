@@ -126,6 +126,8 @@ struct RejoinRequest {
     std::optional<RebuildLock> rebuild_lock{};  // for a standby that runs; empty: nobody votes
     // A standby that pg_basebackup copies in the place of the primary. Empty: none.
     std::optional<Conninfo> copied{};
+    // The local server lost a conflict of two primaries: its diverged WAL is saved until the operator removes it.
+    bool after_conflict = false;
 };
 // Makes the local server a standby of the primary, whatever it was before. Changes nothing before it is known that the
 // other server is a primary of the same system, and that one of the methods is possible. operation.json tells how far
