@@ -16,7 +16,7 @@ struct Invocation {
     std::string input;               // its whole standard input; empty: /dev/null
     std::string run_as;              // a user's name; empty: as whoever runs pgcm
     milliseconds timeout{60'000};    // from start to end
-    milliseconds silence{0};         // longest time without a word of output; 0: no such limit
+    milliseconds silence{0};         // longest time without output or other progress (silent_progress.hpp); 0: no limit
     milliseconds grace{2'000};       // between SIGTERM and SIGKILL
     bool detached_children = false;  // what it starts outlives it: a session of its own, nobody else is killed
     bool plain_rights = false;       // without an administrator's of Windows, with which no postgres runs
@@ -25,7 +25,12 @@ struct Invocation {
     std::string users_log;           // the same in its place, where the user it runs as can write it, and is not root
     std::vector<int> inherited;      // descriptors (3 and above) that it gets under the same numbers; all others close
     std::function<void(std::string_view line)> on_line;  // each line of output or errors as it comes, for progress
+    // Their growth counts as progress, whoever writes there: Barman has another host copy the files.
+    std::vector<std::string> output_directories;
 };
+
+// The timeout of work that grows with the database. Only its `silence` ends it.
+inline constexpr milliseconds no_deadline = std::chrono::hours{24 * 30};
 
 // Name without braces, and its value: {"data_dir", "/var/lib/postgresql/15/main"}.
 using Placeholders = std::vector<std::pair<std::string, std::string>>;
@@ -37,6 +42,8 @@ Invocation from(const Command& command, const Placeholders& values);
 
 // The words that make the system's shell run this text; it has one shell, and quotes in its own way.
 std::vector<std::string> shell_command(std::string_view text, const Placeholders& values);
+// The same for a text without placeholders that runs in `directory`.
+std::vector<std::string> shell_command_in(const std::string& directory, const std::string& text);
 // The text with the values quoted for /bin/sh.
 std::string filled_shell(std::string_view text, const Placeholders& values);
 

@@ -60,7 +60,7 @@ Error to_error(const Outcome& outcome, const Invocation& invocation) {
         return {ErrorCode::timeout,
                 fmt::format("{} was ended after {} ms {}{}", program,
                             silent ? invocation.silence.count() : invocation.timeout.count(),
-                            silent ? "of silence, or at its deadline" : "", tail),
+                            silent ? "without progress" : "", tail),
                 {}};
     }
     return {ErrorCode::failed, fmt::format("{} {}{}", program, end_of(outcome.exit_status, outcome.signal), tail), {}};

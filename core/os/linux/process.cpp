@@ -85,8 +85,23 @@ class Child : public std::enable_shared_from_this<Child> {
         after(limit_, invocation_.grace, &Child::kill);
     }
 
+    int pid() const { return spawned_.pid; }
+    const Invocation& invocation() const { return invocation_; }
+    bool silent() const { return silent_; }
+
+    void too_late() {
+        silent_ = false;
+        outcome_.timed_out = true;
+        terminate();
+    }
+
+    void watch_silence() {
+        silent_ = false;
+        if (invocation_.silence > 0ms && !terminating_) after(silence_, invocation_.silence, &Child::report_silence);
+    }
+
     bool over() const { return over_; }
-    // Never expires; cancelled whenever over() becomes true.
+    // Never expires; cancelled whenever over() or silent() becomes true.
     asio::steady_timer& news() { return news_; }
 
     // Once over: how it went.
@@ -120,18 +135,14 @@ class Child : public std::enable_shared_from_this<Child> {
         });
     }
 
-    void too_late() {
-        outcome_.timed_out = true;
-        terminate();
-    }
-
     void kill() {
         kill_group(SIGKILL);
         after(limit_, after_kill, &Child::abandon);
     }
 
-    void watch_silence() {
-        if (invocation_.silence > 0ms && !terminating_) after(silence_, invocation_.silence, &Child::too_late);
+    void report_silence() {
+        silent_ = true;
+        news_.cancel();
     }
 
     // Only waits: what asio itself had read already, when the child's end is noticed, would be lost to drain().
@@ -237,6 +248,7 @@ class Child : public std::enable_shared_from_this<Child> {
     asio::posix::stream_descriptor process_;
     asio::steady_timer limit_, silence_, news_;
     Outcome outcome_;
+    bool silent_ = false;
     std::optional<Error> exec_error_;
     bool over_ = false;
     bool reaped_ = false;

@@ -61,6 +61,21 @@ class Child : public std::enable_shared_from_this<Child> {
         outcome_.signal = SIGTERM;
     }
 
+    int pid() const { return spawned_.pid; }
+    const Invocation& invocation() const { return invocation_; }
+    bool silent() const { return silent_; }
+
+    void too_late() {
+        silent_ = false;
+        outcome_.timed_out = true;
+        terminate();
+    }
+
+    void watch_silence() {
+        silent_ = false;
+        if (invocation_.silence > 0ms && !has_ended_) after(silence_, invocation_.silence, &Child::report_silence);
+    }
+
     bool over() const { return over_; }
     asio::steady_timer& news() { return news_; }
 
@@ -89,13 +104,9 @@ class Child : public std::enable_shared_from_this<Child> {
         });
     }
 
-    void too_late() {
-        outcome_.timed_out = true;
-        terminate();
-    }
-
-    void watch_silence() {
-        if (invocation_.silence > 0ms && !has_ended_) after(silence_, invocation_.silence, &Child::too_late);
+    void report_silence() {
+        silent_ = true;
+        news_.cancel();
     }
 
     void read(Stream& stream) {
@@ -137,6 +148,8 @@ class Child : public std::enable_shared_from_this<Child> {
 
     void ended() {
         has_ended_ = true;
+        silent_ = false;
+        silence_.cancel();
         DWORD status = 0;
         ::GetExitCodeProcess(spawned_.process.get(), &status);
         if (outcome_.signal == 0) outcome_.exit_status = static_cast<int>(status);
@@ -161,6 +174,7 @@ class Child : public std::enable_shared_from_this<Child> {
     asio::windows::object_handle process_;
     asio::steady_timer limit_, silence_, news_;
     Outcome outcome_;
+    bool silent_ = false;
     bool has_ended_ = false, over_ = false;
 };
 
@@ -175,7 +189,8 @@ struct Call {
 // A thread stands for the process that Linux has. One that hangs is left behind.
 asio::awaitable<Result<Outcome>> call(Invocation invocation) {
     const auto executor = co_await asio::this_coro::executor;
-    asio::steady_timer done(executor, invocation.timeout);
+    // The progress of a thread is not measured.
+    asio::steady_timer done(executor, invocation.silence > 0ms ? invocation.silence : invocation.timeout);
     const auto shared = std::make_shared<Call>();
     shared->loop = asio::prefer(executor, asio::execution::outstanding_work.tracked);
     shared->done = &done;

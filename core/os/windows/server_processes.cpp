@@ -7,10 +7,7 @@
 #include <charconv>
 #include <csignal>
 
-#include "descriptor.hpp"
-#include "system.hpp"
-
-#include <tlhelp32.h>
+#include "process_list.hpp"
 
 namespace pgcm {
 namespace {
@@ -31,17 +28,6 @@ DWORD postmaster_of(const ServedDirectory& directory) {
     if (size > 0 && *first == '-') ++first;  // a single-user server
     std::from_chars(first, text.data() + size, pid);
     return pid;
-}
-
-template <class Visit>
-bool each_process(Visit visit) {
-    const Descriptor all{::CreateToolhelp32Snapshot(TH32CS_SNAPPROCESS, 0)};
-    PROCESSENTRY32 entry{};
-    entry.dwSize = sizeof entry;
-    if (!all || ::Process32First(all.get(), &entry) == 0) return false;
-    do visit(entry);
-    while (::Process32Next(all.get(), &entry) != 0);
-    return true;
 }
 
 bool is_postgres(const PROCESSENTRY32& process) {

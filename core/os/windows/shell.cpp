@@ -24,4 +24,8 @@ std::vector<std::string> shell_command(std::string_view text, const Placeholders
     return {"cmd.exe", "/d", "/s", "/c", out};
 }
 
+std::vector<std::string> shell_command_in(const std::string& directory, const std::string& text) {
+    return shell_command("cd /d \"" + directory + "\" && " + text, {});
+}
+
 }  // namespace pgcm

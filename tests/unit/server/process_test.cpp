@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <csignal>
 #include <filesystem>
+#include <thread>
 
 #include "os/linux/descriptor.hpp"
 #include "support.hpp"
@@ -197,6 +198,32 @@ TEST_F(ProcessTest, SilenceHasALimitOfItsOwn) {
     const auto outcome = done(invocation);
     EXPECT_TRUE(outcome.timed_out);
     EXPECT_EQ(outcome.output, "1\n2\n3\n4\n5\n6\n");
+}
+
+TEST_F(ProcessTest, SilentWorkIsProgress) {
+    auto invocation =
+        shell_of("(for i in $(seq 30); do head -c 1M /dev/zero >/dev/null; sleep 0.1; done); echo copied; sleep 30");
+    invocation.silence = 1s;
+    const auto outcome = done(invocation);
+    EXPECT_TRUE(outcome.timed_out);
+    EXPECT_EQ(outcome.output, "copied\n");
+}
+
+// Barman on another host writes through sshd, which is no descendant of the command.
+TEST_F(ProcessTest, AGrowingOutputDirectoryIsProgress) {
+    const test::TemporaryDirectory target;
+    const std::jthread other_host{[&target] {
+        for (int file = 0; file < 40; ++file) {
+            test::put(target / std::to_string(file), "x");
+            std::this_thread::sleep_for(100ms);
+        }
+    }};
+    auto invocation = shell_of("sleep 4; echo copied; sleep 30");
+    invocation.silence = 1s;
+    invocation.output_directories = {target.path()};
+    const auto outcome = done(invocation);
+    EXPECT_TRUE(outcome.timed_out);
+    EXPECT_EQ(outcome.output, "copied\n");
 }
 
 TEST_F(ProcessTest, KillsWhatIsLeftInTheGroup) {
