@@ -31,7 +31,7 @@ class RebuildCommand {
         const auto tell = [&](StepState state, std::string detail) {
             const auto what = options_.restarts
                                   ? fmt::format("restart the server of {}", options_.node.str())
-                                  : fmt::format("copy {} anew from {}", options_.node.str(), primary_.str());
+                                  : fmt::format("re-clone {} from {}", options_.node.str(), primary_.str());
             auto step = step_of(name, what, state, std::move(detail), to_ms(clock_.now() - began));
             if (options_.progress) options_.progress(step);
             if (state != StepState::running) answer_.report.steps.push_back(std::move(step));
@@ -54,7 +54,7 @@ class RebuildCommand {
         if (serving.size() > 1) return many_primaries();
         if (serving.empty())
             return fail(ErrorCode::refused, "no node is an accepting primary (no_primary)",
-                        "there is nothing to copy from");
+                        "check the cluster: pgcm status");
         primary_ = serving.front()->node;
         if (primary_ == options_.node && !options_.restarts)
             return fail(ErrorCode::refused, primary_.str() + " is the primary",
@@ -75,17 +75,17 @@ class RebuildCommand {
     std::string plan() const {
         if (options_.restarts)
             return fmt::format("The server of {} will be restarted.{}", options_.node.str(),
-                               options_.node == primary_ ? " It is the primary: nobody can write meanwhile." : "");
-        return fmt::format(
-            "{} will be copied anew from {}. Its server is stopped for a moment when the copy is complete.",
-            options_.node.str(), primary_.str());
+                               options_.node == primary_ ? " It is the primary: writes are interrupted." : "");
+        return fmt::format("{} will be re-cloned from {}. Its server is restarted when the copy is complete.",
+                           options_.node.str(), primary_.str());
     }
 
-    // Its agent does the work, and takes the request back.
+    // Its agent does the work, and withdraws the request when it has succeeded or failed.
     asio::awaitable<Result<void>> ask_and_wait() {
         server::ServerConnection primary{io_.get_executor(), observer_.resolver(),
                                          config_.reach(*config_.find(primary_)), primary_.str(),
                                          config_.command_timeout};
+        const auto started_before = co_await standby_start_time();
         const RebuildRequest request{options_.node, user_and_host(), std::chrono::floor<milliseconds>(clock_.wall())};
         std::string text = postgres::rebuild_text(request);
         const auto kept = co_await server::keep_role_setting(primary, postgres::rebuild_setting, std::move(text));
@@ -95,8 +95,27 @@ class RebuildCommand {
             std::string sql = postgres::read_setting(postgres::rebuild_setting);
             const auto stands = co_await primary.get("look at the request on", std::move(sql));
             if (!stands) co_return fail(stands.error());
-            if (stands->rows.empty()) co_return Result<void>{};
+            if (stands->rows.empty()) break;
         }
+
+        const auto started = co_await standby_start_time();
+        if (!started.empty() && started != started_before) co_return Result<void>{};
+        co_return fail(fmt::format("could not rebuild {}: no new clone is streaming there", options_.node.str()),
+                       "for the cause, run on that node's host: pgcm history");
+    }
+
+    // Empty unless the node's server is streaming.
+    asio::awaitable<std::string> standby_start_time() {
+        server::ServerConnection standby{io_.get_executor(), observer_.resolver(),
+                                         config_.reach(*config_.find(options_.node)), options_.node.str(),
+                                         config_.command_timeout};
+        for (int attempts = 0; attempts < 10; ++attempts) {  // a cascading standby is repointed after its rebuild
+            const auto table = co_await standby.ask(
+                "SELECT pg_catalog.pg_postmaster_start_time() FROM pg_catalog.pg_stat_wal_receiver");
+            if (table && !table->rows.empty()) co_return table->single().value_or("");
+            co_await server::pause_for(between_questions);
+        }
+        co_return "";
     }
 
     asio::io_context& io_;

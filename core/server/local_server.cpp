@@ -6,25 +6,24 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <sstream>
 
 #include "os/process.hpp"
+#include "os/process_activity.hpp"
 
 namespace pgcm::server {
 namespace {
 
 constexpr auto command_grace = 2s;
 
-// The line that tells why a server ended: the last FATAL or PANIC, or else the last one.
-std::string telling_line(const std::string& log) {
-    std::istringstream lines{log};
-    std::string last, fatal;
-    for (std::string line; std::getline(lines, line);) {
-        if (line.empty()) continue;
-        last = line;
-        if (line.find("FATAL:") != std::string::npos || line.find("PANIC:") != std::string::npos) fatal = line;
-    }
-    return fatal.empty() ? last : fatal;
+// Without CPU time, which a walsender burns while it waits for its client, and without the postmaster, which inherits
+// the counters of every rejected connection.
+std::map<int, ProcessActivity> io_by_process(const ServedDirectory& directory) {
+    const auto processes = server_processes(directory);
+    const auto postmaster = postmaster_among(processes);
+    std::map<int, ProcessActivity> io;
+    for (const int pid : processes)
+        if (pid != postmaster) io[pid].bytes = activity_of(pid).bytes;
+    return io;
 }
 
 }  // namespace
@@ -55,6 +54,9 @@ asio::awaitable<Result<int>> LocalServer::start(bool as_is, milliseconds timeout
     if (visible && !as_is) {
         auto laid = co_await data_.prepare_waiting_standby();
         if (!laid) co_return fail(laid.error());
+    }
+    if (visible) {
+        if (auto ready = co_await data_.prepare_recovery(); !ready) co_return fail(ready.error());
     }
     co_return co_await launch_server(timeout);
 }
@@ -102,16 +104,6 @@ asio::awaitable<Result<int>> LocalServer::start_built_in(milliseconds timeout) {
                                                    postmaster->pid(), timeout.count()));
 }
 
-asio::awaitable<void> LocalServer::wait_until_reaped(BootTime deadline) {
-    const auto file = co_await data_.postmaster(0);
-    while (file && *file && is_zombie((*file)->pid) && data_.clock().now() < deadline) {
-        reap_ended();
-        // Its parent may take its time, and in a container for ever: then its file goes instead of it.
-        if (const auto cleared = co_await data_.clear_dead_postmaster(); cleared && *cleared) co_return;
-        co_await pause_for(look_interval);
-    }
-}
-
 asio::awaitable<Result<int>> LocalServer::start_by_command(milliseconds timeout) {
     auto invocation = from(settings().commands.start, placeholders_);
     invocation.timeout = timeout;
@@ -120,31 +112,56 @@ asio::awaitable<Result<int>> LocalServer::start_by_command(milliseconds timeout)
     invocation.users_log = data_.server_log();
     const auto outcome = co_await run(invocation);
     if (!outcome) co_return fail(outcome.error());
-    if (!outcome->ok()) co_return fail(co_await early_end(to_error(*outcome, invocation)));
     const auto running = server_processes(data_.directory());
-    co_return postmaster_among(running).value_or(0);
+    const auto postmaster = postmaster_among(running);
+    if (outcome->ok()) co_return postmaster.value_or(0);
+
+    // pg_ctl and service managers give up on a long recovery, which continues without them.
+    const auto file = co_await data_.postmaster(0);
+    if (postmaster && file && *file && (*file)->status == "starting") co_return *postmaster;
+    co_return fail(co_await early_end(to_error(*outcome, invocation)));
 }
 
 asio::awaitable<Error> LocalServer::early_end(Error error) {
-    const auto log = co_await data_.log_tail();
-    const auto line = log ? telling_line(*log) : "";
+    auto line = co_await data_.server_error();
+    if (line.empty()) {
+        const auto log = co_await data_.log_tail();
+        Outcome logged;
+        logged.errors = log.value_or("");
+        line = logged.last_words();
+    }
     if (!line.empty()) error.what += ": " + line;
     if (error.hint.empty())
-        error.hint = "the rest is in " + (data_.server_log().empty() ? data_.own_log() : data_.server_log());
+        error.hint = "see the server log: " + (data_.server_log().empty() ? data_.own_log() : data_.server_log());
     co_return error;
 }
 
 asio::awaitable<Result<void>> LocalServer::stop(StopMode mode, milliseconds timeout) {
     const auto third = timeout / 3;
     const bool out_of_sight = shutdown_.gone();
-    if (!settings().commands.stop.empty() && (mode == StopMode::fast || out_of_sight)) {
+    if (!settings().commands.stop.empty() && (mode != StopMode::immediate || out_of_sight)) {
         const auto now = data_.clock().now();
         const auto done = co_await stop_by_command(now + third, now + 2 * third, command_grace);
         if (out_of_sight) co_return done;
         if (done && co_await wait_gone(third)) co_return Result<void>{};
     }
+    if (mode == StopMode::clean) co_await shut_down_while_writing(third);
     const auto immediate_at = data_.clock().now() + (mode == StopMode::fast ? third : 0ms);
     co_return co_await shutdown_.bring_down(immediate_at, immediate_at + third, immediate_at + 2 * third);
+}
+
+// Returns when the server is down, or has done no real I/O for `interval`.
+asio::awaitable<void> LocalServer::shut_down_while_writing(milliseconds interval) {
+    for (bool writing = true; writing;) {
+        auto before = io_by_process(data_.directory());
+        const auto now = data_.clock().now();
+        const auto stopped = co_await shutdown_.bring_down(now + no_deadline, now + no_deadline, now + interval);
+        if (stopped) co_return;
+
+        writing = false;
+        for (const auto& [pid, after] : io_by_process(data_.directory()))
+            if (before.contains(pid) && shows_progress(before[pid], after, interval)) writing = true;
+    }
 }
 
 asio::awaitable<Result<void>> LocalServer::fence(BootTime immediate_at, BootTime kill_at, BootTime give_up_at) {

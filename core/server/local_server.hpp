@@ -7,7 +7,8 @@
 
 namespace pgcm::server {
 
-enum class StopMode { fast, immediate };
+// `clean` is a fast shutdown that is not escalated while the server still writes its checkpoint.
+enum class StopMode { clean, fast, immediate };
 
 class LocalServer {
   public:
@@ -40,10 +41,6 @@ class LocalServer {
     // True when no process of it is left by then.
     asio::awaitable<bool> wait_gone(milliseconds timeout);
 
-    // Waits until the process that postmaster.pid names is no zombie any more, at most so long: a server that was
-    // killed keeps its number until its parent has reaped it, and another one (--single too) would not start.
-    asio::awaitable<void> wait_until_reaped(BootTime deadline);
-
     // By commands.status where it is configured, else by the processes.
     asio::awaitable<Result<Process>> status(milliseconds timeout);
 
@@ -56,6 +53,7 @@ class LocalServer {
     asio::awaitable<Result<int>> start_by_command(milliseconds timeout);
     // The command ends by `deadline`. After one that failed, it is known by `known_by` whether the server runs.
     asio::awaitable<Result<void>> stop_by_command(BootTime deadline, BootTime known_by, milliseconds grace);
+    asio::awaitable<void> shut_down_while_writing(milliseconds interval);
     asio::awaitable<Error> early_end(Error error);
 
     DataDirectory& data_;

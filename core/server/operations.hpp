@@ -15,7 +15,7 @@ struct Site {
     LocalServer& server;
     postgres::Resolver& resolver;
     Conninfo local;                        // how the local server is reached
-    milliseconds command_timeout{60'000};  // of each step but the copying ones, which end after 10 of it in silence
+    milliseconds command_timeout{60'000};  // of each step but the copying ones, which may stall for 10 times that
     milliseconds follow_check_after{15'000};
     // Called when a step begins, gets on and ends. May be empty.
     std::function<void(const Step&)> progress{};

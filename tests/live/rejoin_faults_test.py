@@ -144,7 +144,7 @@ class RejoinFaults(Scenario):
             kilobytes = os.statvfs(small).f_bavail * os.statvfs(small).f_frsize // 1024 - 8192
             filler.write_bytes(bytes(kilobytes * 1024))
             refused = self.demote("--method", "basebackup", code=5)
-            self.assertIn("there is no room for a second copy", refused.err)
+            self.assertIn("not enough disk space for a clone", refused.err)
             self.loser.toml.write_text(before)
         finally:
             self.programs.release()

@@ -60,7 +60,7 @@ class Unfinished(Scenario):
         document["attempts"] = MOST_ATTEMPTS - 1
         (old.state / "operation.json").write_text(json.dumps(document))
         self.cluster.start_agents(old)
-        until(lambda: f"it gives up: {self.failure(old)}", lambda: "a person has to look" in self.failure(old))
+        until(lambda: f"it gives up: {self.failure(old)}", lambda: "giving up" in self.failure(old))
         self.assertEqual(self.attempts(old), ("failed", MOST_ATTEMPTS))
         self.assertIn(f"{MOST_ATTEMPTS} attempts to rejoin {new.name} failed", self.failure(old))
         self.assertIn("then `pgcm demote` tries again", self.failure(old))

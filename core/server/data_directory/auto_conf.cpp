@@ -94,14 +94,21 @@ std::string configuration_quoted(std::string_view value) {
     return out + "'";
 }
 
-std::string with_parameters(std::string_view text, const Parameters& parameters) {
+std::string without_parameters(std::string_view text, const std::vector<std::string>& names) {
     std::string out;
     each_line(text, [&](std::string_view line) {
         const auto name = parse_line(line).name;
-        const auto ours = [&](const auto& parameter) { return same_name(parameter.first, name); };
-        if (!name.empty() && std::any_of(parameters.begin(), parameters.end(), ours)) return;
+        const auto matches = [&](const auto& removed) { return same_name(removed, name); };
+        if (!name.empty() && std::ranges::any_of(names, matches)) return;
         out += std::string{line} + "\n";
     });
+    return out;
+}
+
+std::string with_parameters(std::string_view text, const Parameters& parameters) {
+    std::vector<std::string> names;
+    for (const auto& parameter : parameters) names.push_back(parameter.first);
+    auto out = without_parameters(text, names);
     for (const auto& [name, value] : parameters) out += name + " = " + configuration_quoted(value) + "\n";
     return out;
 }

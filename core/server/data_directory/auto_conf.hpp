@@ -13,6 +13,8 @@ using Parameters = std::vector<std::pair<std::string, std::string>>;
 // `text` with these parameters set, each once, and every other line as it was. Names compare without regard to case.
 std::string with_parameters(std::string_view text, const Parameters& parameters);
 
+std::string without_parameters(std::string_view text, const std::vector<std::string>& names);
+
 // The last setting of the parameter, unquoted; empty when it is not there.
 std::optional<std::string> parameter_in(std::string_view text, std::string_view name);
 

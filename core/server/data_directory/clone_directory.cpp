@@ -88,7 +88,7 @@ Result<void> move_wal(const std::string& directory, const std::string& to) {
     std::filesystem::permissions(to, std::filesystem::perms::owner_all, error);
     if (auto removed = remove_tree(wal); !removed) return removed;
     std::filesystem::create_directory_symlink(to, wal, error);
-    if (error) return fail(fmt::format("cannot make the link {}: {}", wal, error.message()));
+    if (error) return fail(fmt::format("could not create the symbolic link {}: {}", wal, error.message()));
     return sync_directory(directory);
 }
 
@@ -104,10 +104,10 @@ std::string clone_obstacle(const ServerFiles& place) {
     if (const auto inside = mount_point_inside(place); !inside.empty())
         return inside + " is a mount point inside the data directory, and a clone beside would not keep it";
     if (refusal(parent_of(data_dir), to_write | to_run))
-        return fmt::format("{} may not be written by the server's user", parent_of(data_dir));
+        return fmt::format("{} is not writable by the server's user", parent_of(data_dir));
     const auto wal = data_dir + "/pg_wal";
     if (is_link(wal) && refusal(real_place(wal), to_write | to_run))
-        return fmt::format("{} may not be written by the server's user", real_place(wal));
+        return fmt::format("{} is not writable by the server's user", real_place(wal));
     return {};
 }
 

@@ -125,7 +125,7 @@ Result<ControlData> read_control_data(const std::string& bin_dir, const std::str
     if (!outcome) return fail(outcome.error());
     if (!outcome->ok()) return fail(to_error(*outcome, invocation));
     auto data = parse_control_data(outcome->output);
-    if (!data.system_identifier) return fail("pg_controldata said nothing of the system identifier");
+    if (!data.system_identifier) return fail("pg_controldata did not report a system identifier");
     return data;
 }
 
@@ -161,7 +161,8 @@ Result<int> major_version(const std::string& data_dir) {
     const auto text = read_file(data_dir + "/PG_VERSION");
     if (!text) return fail(text.error());
     const auto version = *text ? number<int>(trimmed(**text)) : std::nullopt;
-    if (!version) return fail(data_dir + " holds no server's data", "is postgres.data_dir right?");
+    if (!version)
+        return fail(data_dir + " is not a PostgreSQL data directory", "check postgres.data_dir: pgcm config show");
     return *version;
 }
 

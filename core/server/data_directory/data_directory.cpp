@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <future>
-
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
 #include "server/data_directory/auto_conf.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/recovery_settings.hpp"
+#include "server/data_directory/runtime_files.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -24,18 +24,13 @@ std::string mark_beside(const ServerFiles& place) {
     return real_place(place.data_dir) + ".pgcm-rewinding";
 }
 
-// For each setting the server's program is started, which takes longer than all else before a start: all are asked for
-// at once.
 Result<void> raise_settings(const ServerFiles& place) {
     const auto all_needed = needed_settings(place);
-    std::map<std::string, std::future<std::string>> configured_as;
+    std::vector<std::string> names;
     for (const auto& [name, needed] : all_needed)
-        if (needed > 0)
-            configured_as[name] =
-                std::async(std::launch::async, [&place, name = name] { return configured(place, name); });
+        if (needed > 0) names.push_back(name);
     Parameters raised;
-    for (auto& [name, value] : configured_as) {
-        const auto has = value.get();
+    for (const auto& [name, has] : configured_all(place, names)) {
         const int needed = all_needed.at(name);
         if (!has.empty() && std::atoi(has.c_str()) < needed) raised.emplace_back(name, std::to_string(needed));
     }
@@ -72,7 +67,9 @@ Result<void> set_parameters(const std::string& directory, const Parameters& para
 }
 
 std::string settings_of_standby(const Upstream& upstream) {
-    return with_parameters("", parameters_of(upstream));
+    auto parameters = parameters_of(upstream);
+    for (const auto* name : recovery_targets) parameters.emplace_back(name, "");
+    return with_parameters("", parameters);
 }
 
 Result<void> prepare_standby(const std::string& directory, const std::optional<Upstream>& upstream) {
@@ -102,21 +99,6 @@ std::string kept_upstream(const ServerFiles& place) {
     return text ? text->value_or("") : "";
 }
 
-Result<bool> clear_dead_postmaster(const std::string& data_dir) {
-    const auto file = read_postmaster_file(data_dir);
-    if (!file) return fail(file.error());
-    if (!*file || !is_zombie((*file)->pid) || !server_is_gone(real_place(data_dir))) return false;
-    if (const auto lock = (*file)->socket_lock; !lock.empty()) {
-        const auto text = read_file(lock);
-        if (!text) return fail(text.error());
-        const bool its_own = *text && std::strtol((*text)->c_str(), nullptr, 10) == (*file)->pid;
-        if (its_own)
-            if (auto removed = remove_file(lock); !removed) return fail(removed.error());
-    }
-    if (auto removed = remove_file(data_dir + "/postmaster.pid"); !removed) return fail(removed.error());
-    return true;
-}
-
 std::map<std::string, int> needed_settings(const ServerFiles& place) {
     const auto control = read_control_data(place.bin_dir, place.data_dir);
     return control ? control->needed : std::map<std::string, int>{};
@@ -125,7 +107,7 @@ std::map<std::string, int> needed_settings(const ServerFiles& place) {
 Result<void> refuse_if_running(const ServerFiles& place) {
     const auto running = server_processes(real_place(place.data_dir));
     if (running.empty()) return {};
-    return fail(ErrorCode::refused, fmt::format("a process of the server still lives (pid {})", running.front()));
+    return fail(ErrorCode::refused, fmt::format("a server process is still running (pid {})", running.front()));
 }
 
 Result<void> prepare_start(const ServerFiles& place) {
@@ -134,12 +116,14 @@ Result<void> prepare_start(const ServerFiles& place) {
     const auto marked = is_marked_rewinding(place);
     if (!marked) return fail(marked.error());
     if (*marked)
-        return fail(ErrorCode::refused, "a pg_rewind or a clone ended half-way in " + place.data_dir,
-                    "it must be cloned anew: pgcm demote --method basebackup");
+        return fail(ErrorCode::refused, "a pg_rewind or clone was interrupted in " + place.data_dir,
+                    "re-clone it: pgcm demote --method basebackup");
     const auto version = exists(place.data_dir + "/PG_VERSION");
     if (!version) return fail(version.error());
-    if (!*version) return fail(place.data_dir + " holds no server's data", "is postgres.data_dir right?");
-    if (auto buried = clear_dead_postmaster(place.data_dir); !buried) return fail(buried.error());
+    if (!*version)
+        return fail(place.data_dir + " is not a PostgreSQL data directory",
+                    "check postgres.data_dir: pgcm config show");
+    if (auto prepared = prepare_runtime_files(place); !prepared) return prepared;
     if (const auto standby = exists(place.data_dir + "/standby.signal"); standby && *standby)
         if (auto raised = raise_settings(place); !raised) return raised;
     return remove_files(place.data_dir, {"promote", "promote.signal", "fallback_promote"});
@@ -147,7 +131,7 @@ Result<void> prepare_start(const ServerFiles& place) {
 
 Result<void> prepare_return(const ServerFiles& place, const Upstream& upstream) {
     if (auto idle = refuse_if_running(place); !idle) return idle;
-    if (auto buried = clear_dead_postmaster(place.data_dir); !buried) return fail(buried.error());
+    if (auto cleared = clear_recovery_targets(place); !cleared) return cleared;
     return prepare_standby(place.data_dir, upstream);
 }
 

@@ -17,10 +17,6 @@ struct ServerFiles {
     std::string state_dir;
 };
 
-// Removes postmaster.pid, and the lock of its first socket, when the process in it is a zombie and no process of the
-// server is left: no server would start beside them. False when there is nothing to remove.
-Result<bool> clear_dead_postmaster(const std::string& data_dir);
-
 // The local server and its directory, as they are now. The caller fills in `looked_at` and the network.
 LocalHost inspect(const ServerFiles& place);
 
@@ -29,7 +25,6 @@ struct PostmasterFile {
     int pid = 0;                          // negative in the file for a single-user server; positive here
     std::optional<std::int64_t> started;  // seconds since the epoch
     std::string status;                   // "starting", "ready", "standby", "stopping"; empty before it listens
-    std::string socket_lock;              // the file that keeps its first socket to it; empty: none
 };
 Result<std::optional<PostmasterFile>> read_postmaster_file(const std::string& data_dir);
 // The same once that process lets clients in or has ended, or after a second. 0: at once.
@@ -65,6 +60,11 @@ struct Survey {
 Result<Survey> survey(const ServerFiles& place);
 // A parameter as the server would have it when it is started.
 std::string configured(const ServerFiles& place, const std::string& parameter);
+// Several at once, which is faster.
+std::map<std::string, std::string> configured_all(const ServerFiles& place, const std::vector<std::string>& parameters);
+// The same without falling back on postgresql.auto.conf: what `postgres -C` does not report is left out.
+std::map<std::string, std::string> ask_server_binary(const ServerFiles& place,
+                                                     const std::vector<std::string>& parameters);
 
 // In postgresql.auto.conf, of a server that is down.
 Result<void> set_parameters(const std::string& directory, const Parameters& parameters);
@@ -97,13 +97,13 @@ std::map<std::string, int> needed_settings(const ServerFiles& place);
 
 Result<void> refuse_if_running(const ServerFiles& place);
 
-// What must be done before a start: ends an interrupted swap of directories, removes promote files (FACTS.md 28) and
-// the file of a dead postmaster, and raises the needed_settings() of a standby. Refused: a pg_rewind did not end
+// What must be done before a start: ends an interrupted swap of directories, removes promote files (FACTS.md 28),
+// calls prepare_runtime_files(), and raises the needed_settings() of a standby. Refused: a pg_rewind did not end
 // (FACTS.md 15), or a process of the server lives.
 Result<void> prepare_start(const ServerFiles& place);
 
-// The same for a server that was shut down as a primary a moment ago: makes a standby of it. Its settings are not
-// looked at, for those that it needs are its own.
+// The same for a server that was shut down as a primary a moment ago: makes a standby of it. Its recovery targets
+// are cleared; the needed_settings() are its own.
 Result<void> prepare_return(const ServerFiles& place, const Upstream& upstream);
 
 // standby.signal and recovery.signal removed: a single-user server refuses to recover with them (FACTS.md 17).

@@ -7,6 +7,11 @@
 #include "os/process.hpp"
 #include "server/data_directory/child_functions.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/recovery_settings.hpp"
+#include "server/data_directory/runtime_files.hpp"
+#include "server/data_directory/saved_wal.hpp"
+#include "server/data_directory/server_error.hpp"
+#include "server/data_directory/wal_archive.hpp"
 
 namespace pgcm::server {
 
@@ -31,9 +36,7 @@ asio::awaitable<Result<T>> answer_as(asio::awaitable<Result<Json>> asked) {
         co_return Result<void>{};
     } else {
         auto value = from_child<T>(*answer);
-        if (!value)
-            co_return fail("the child that looks after the data directory gave a strange answer: " +
-                           value.error().what);
+        if (!value) co_return fail("could not parse the result of a data directory operation: " + value.error().what);
         co_return value;
     }
 }
@@ -52,6 +55,10 @@ ServerFiles DataDirectory::files() const {
     return {settings_.data_dir, settings_.bin_dir, settings_.config_file, state_dir_ + "/server"};
 }
 
+DataDirectory::How DataDirectory::long_change() const {
+    return {.claims = true, .timeout = long_patience * command_timeout_, .while_progress = true};
+}
+
 asio::awaitable<Result<Json>> DataDirectory::ask(std::function<Json()> function, How how) {
     if (how.claims)
         if (const auto ready = co_await claim(); !ready) co_return fail(ready.error());
@@ -60,7 +67,8 @@ asio::awaitable<Result<Json>> DataDirectory::ask(std::function<Json()> function,
     invocation.argv = {"pgcm"};
     invocation.function = [function = std::move(function)] { return print(function(), output::Layout::line); };
     invocation.run_as = how.as_ourselves ? "" : settings_.run_as;
-    invocation.timeout = timeout;
+    invocation.timeout = how.while_progress ? no_deadline : timeout;
+    if (how.while_progress) invocation.silence = timeout;
     invocation.grace = 0ms;
     const auto outcome = co_await run(invocation);
     if (!outcome) co_return fail(outcome.error());
@@ -68,7 +76,7 @@ asio::awaitable<Result<Json>> DataDirectory::ask(std::function<Json()> function,
         co_return fail(ErrorCode::timeout,
                        fmt::format("the disk of {} does not answer within {} ms",
                                    how.as_ourselves ? state_dir_ : settings_.data_dir, timeout.count()),
-                       "look at the kernel's log and at what hangs in state D");
+                       "check the kernel log for I/O errors: dmesg");
     co_return reply_of(*outcome, invocation);
 }
 
@@ -144,8 +152,41 @@ asio::awaitable<Result<std::optional<PostmasterFile>>> DataDirectory::postmaster
 asio::awaitable<Result<void>> DataDirectory::prepare_return(Upstream upstream) {
     return call(change(), server::prepare_return, files(), std::move(upstream));
 }
-asio::awaitable<Result<bool>> DataDirectory::clear_dead_postmaster() {
-    return call(change(), server::clear_dead_postmaster, settings_.data_dir);
+asio::awaitable<Result<void>> DataDirectory::prepare_runtime_files() {
+    return call(change(), server::prepare_runtime_files, files());
+}
+asio::awaitable<Result<void>> DataDirectory::prepare_recovery() {
+    return call(change(), server::prepare_recovery, files(), command_timeout_ / 6);
+}
+asio::awaitable<Result<void>> DataDirectory::record_timeline(Timeline timeline, std::string history) {
+    return call(change(), server::record_timeline, files(), timeline, std::move(history));
+}
+asio::awaitable<Result<std::vector<std::string>>> DataDirectory::unarchived_wal(std::optional<TimelineSwitch> fork) {
+    return call({.while_progress = true}, server::unarchived_wal, files(), fork);
+}
+asio::awaitable<Result<void>> DataDirectory::archive_wal_file(std::string name) {
+    return call(change(3), server::archive_wal_file, files(), std::move(name), command_timeout_);
+}
+asio::awaitable<Result<void>> DataDirectory::mark_archived(std::vector<std::string> names) {
+    return call(long_change(), server::mark_archived, files(), std::move(names));
+}
+asio::awaitable<Result<void>> DataDirectory::clear_copied_archive_status() {
+    return call(long_change(), server::clear_copied_archive_status, files());
+}
+asio::awaitable<Result<std::string>> DataDirectory::saved_wal_root() {
+    return call({}, server::saved_wal_root, files());
+}
+asio::awaitable<Result<void>> DataDirectory::save_wal_files(std::vector<std::string> names, std::string path) {
+    return call(long_change(), server::save_wal_files, files(), std::move(names), std::move(path));
+}
+asio::awaitable<Result<bool>> DataDirectory::save_diverged_wal(std::optional<TimelineSwitch> fork, std::string path) {
+    return call(long_change(), server::save_diverged_wal, files(), fork, std::move(path));
+}
+asio::awaitable<Result<void>> DataDirectory::register_saved_wal(std::string line) {
+    return call({.as_ourselves = true, .claims = true}, server::register_saved_wal, state_dir_, std::move(line));
+}
+asio::awaitable<Result<bool>> DataDirectory::is_saved_wal_registered(std::string line) {
+    return call({.as_ourselves = true}, server::is_saved_wal_registered, state_dir_, std::move(line));
 }
 asio::awaitable<Result<void>> DataDirectory::prepare_standby(std::string directory, std::optional<Upstream> upstream) {
     return call(change(), server::prepare_standby, std::move(directory), std::move(upstream));
@@ -178,10 +219,10 @@ asio::awaitable<Result<void>> DataDirectory::save_configuration() {
     return call(change(), server::save_configuration, files());
 }
 asio::awaitable<Result<void>> DataDirectory::keep_wal(TimelineSwitch fork, std::uint64_t segment_bytes, bool again) {
-    return call(change(), server::keep_wal, files(), fork, segment_bytes, again);
+    return call(long_change(), server::keep_wal, files(), fork, segment_bytes, again);
 }
 asio::awaitable<Result<void>> DataDirectory::restore_wal() {
-    return call(change(), server::restore_wal, files());
+    return call(long_change(), server::restore_wal, files());
 }
 asio::awaitable<Result<void>> DataDirectory::restore_configuration() {
     return call(change(), server::restore_configuration, files(), settings_.data_dir);
@@ -190,25 +231,25 @@ asio::awaitable<Result<void>> DataDirectory::adopt_configuration(std::string dir
     return call(change(), server::adopt_configuration, files(), std::move(directory));
 }
 asio::awaitable<Result<void>> DataDirectory::discard_configuration() {
-    return call(change(), server::discard_configuration, files());
+    return call(long_change(), server::discard_configuration, files());
 }
 asio::awaitable<Result<std::string>> DataDirectory::clone_path() {
     return call({}, server::clone_path, files());
 }
 asio::awaitable<Result<void>> DataDirectory::discard_clone() {
-    return call(change(long_patience), server::discard_clone, files());
+    return call(long_change(), server::discard_clone, files());
 }
 asio::awaitable<Result<bool>> DataDirectory::is_restored_in_part() {
     return call({}, server::is_restored_in_part, files());
 }
 asio::awaitable<Result<void>> DataDirectory::accept_clone() {
-    return call(change(), server::accept_clone, files());
+    return call(long_change(), server::accept_clone, files());
 }
 asio::awaitable<Result<void>> DataDirectory::make_place(std::string directory) {
     return call(change(), make_directory, std::move(directory), std::uint32_t{0700});
 }
 asio::awaitable<Result<void>> DataDirectory::move_wal(std::string directory, std::string to) {
-    return call(change(long_patience), server::move_wal, std::move(directory), std::move(to));
+    return call(long_change(), server::move_wal, std::move(directory), std::move(to));
 }
 asio::awaitable<Result<void>> DataDirectory::swap_in() {
     return call(change(), server::swap_in, files(), file_stamp(clock_.wall()));
@@ -217,10 +258,10 @@ asio::awaitable<Result<bool>> DataDirectory::finish_swap() {
     return call(change(), server::finish_swap, files());
 }
 asio::awaitable<Result<int>> DataDirectory::discard_old(bool keep_first) {
-    return call(change(long_patience), server::discard_old, files(), keep_first);
+    return call(long_change(), server::discard_old, files(), keep_first);
 }
 asio::awaitable<Result<void>> DataDirectory::empty_in_place() {
-    return call(change(long_patience), server::empty_in_place, files());
+    return call(long_change(), server::empty_in_place, files());
 }
 asio::awaitable<Result<void>> DataDirectory::write_operation(OperationFile file) {
     return call({.as_ourselves = true, .claims = true}, server::write_operation, state_dir_, std::move(file));
@@ -234,6 +275,13 @@ asio::awaitable<Result<void>> DataDirectory::remove_operation() {
 }
 asio::awaitable<Result<std::string>> DataDirectory::log_tail() {
     return call({.as_ourselves = server_log_.empty()}, server::log_tail, server_log_.empty() ? own_log() : server_log_);
+}
+
+asio::awaitable<std::string> DataDirectory::server_error() {
+    const auto log = co_await log_tail();
+    if (auto error = last_server_error(log.value_or("")); !error.empty()) co_return error;
+    const auto collected = co_await call({}, error_in_collected_log, settings_.data_dir);
+    co_return collected.value_or("");
 }
 
 }  // namespace pgcm::server

@@ -16,7 +16,7 @@ using Json = nlohmann::ordered_json;
 template <class T>
 struct Returned;
 
-// The functions of data_directory.hpp and clone_directory.hpp, each call in a child. Error: timeout, when the child
+// The functions of the other headers in this folder, each call in a child. Error: timeout, when the child
 // does not answer in time.
 class DataDirectory {
   public:
@@ -33,7 +33,9 @@ class DataDirectory {
 
     asio::awaitable<Result<void>> prepare_start();
     asio::awaitable<Result<void>> prepare_return(Upstream upstream);
-    asio::awaitable<Result<bool>> clear_dead_postmaster();
+    asio::awaitable<Result<void>> prepare_runtime_files();
+    asio::awaitable<Result<void>> prepare_recovery();
+    asio::awaitable<Result<void>> record_timeline(Timeline timeline, std::string history);
     asio::awaitable<Result<void>> prepare_standby(std::string directory, std::optional<Upstream> upstream);
     asio::awaitable<Result<void>> prepare_waiting_standby();
     // Empty: it is not there.
@@ -64,11 +66,23 @@ class DataDirectory {
     asio::awaitable<Result<int>> discard_old(bool keep_first);
     asio::awaitable<Result<void>> empty_in_place();
 
+    asio::awaitable<Result<std::vector<std::string>>> unarchived_wal(std::optional<TimelineSwitch> fork);
+    asio::awaitable<Result<void>> archive_wal_file(std::string name);
+    asio::awaitable<Result<void>> mark_archived(std::vector<std::string> names);
+    asio::awaitable<Result<void>> clear_copied_archive_status();
+    asio::awaitable<Result<std::string>> saved_wal_root();
+    asio::awaitable<Result<void>> save_wal_files(std::vector<std::string> names, std::string path);
+    asio::awaitable<Result<bool>> save_diverged_wal(std::optional<TimelineSwitch> fork, std::string path);
+
     // In pgcm's own part of the state directory, as pgcm's own user.
     asio::awaitable<Result<void>> write_operation(OperationFile file);
     asio::awaitable<Result<std::optional<OperationFile>>> read_operation(std::optional<milliseconds> patience = {});
     asio::awaitable<Result<void>> remove_operation();
+    asio::awaitable<Result<void>> register_saved_wal(std::string line);
+    asio::awaitable<Result<bool>> is_saved_wal_registered(std::string line);
     asio::awaitable<Result<std::string>> log_tail();
+    // From the server's log, wherever that is (server_error.hpp). Empty: none was found.
+    asio::awaitable<std::string> server_error();
 
     // Where the server's output goes when no log of its own is known.
     std::string own_log() const { return state_dir_ + "/server.log"; }
@@ -84,8 +98,10 @@ class DataDirectory {
         bool as_ourselves = false;                 // rather than as the server's user
         bool claims = false;                       // the server's part of the state directory is made first
         std::optional<milliseconds> timeout = {};  // empty: that of all commands
+        bool while_progress = false;               // the timeout counts only time without progress
     };
     How change(int patience = 1) const { return {.claims = true, .timeout = patience * command_timeout_}; }
+    How long_change() const;
     template <class R, class... Parameters, class... Arguments>
     auto call(How how, R (*function)(Parameters...), Arguments... arguments)
         -> asio::awaitable<Result<typename Returned<R>::Value>>;

@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "os/files.hpp"
-#include "os/process.hpp"
+#include "os/invocation.hpp"
 #include "os/server_processes.hpp"
 #include "postgres/timeline_history.hpp"
 #include "server/data_directory/auto_conf.hpp"
@@ -129,13 +129,11 @@ Result<std::optional<PostmasterFile>> read_postmaster_file(const std::string& da
     std::vector<std::string> lines;
     std::istringstream stream{**text};
     for (std::string line; std::getline(stream, line);) lines.push_back(line);
-    constexpr std::size_t start_line = 2, port_line = 3, socket_line = 4, status_line = 7;  // LOCK_FILE_LINE_* less one
+    constexpr std::size_t start_line = 2, status_line = 7;  // LOCK_FILE_LINE_* less one
     PostmasterFile file;
     file.pid = lines.empty() ? 0 : static_cast<int>(std::labs(std::strtol(lines[0].c_str(), nullptr, 10)));
     if (file.pid == 0) return std::nullopt;  // just being written
     if (lines.size() > start_line) file.started = std::strtoll(lines[start_line].c_str(), nullptr, 10);
-    if (lines.size() > socket_line && lines[socket_line].starts_with('/'))
-        file.socket_lock = lines[socket_line] + "/.s.PGSQL." + lines[port_line] + ".lock";
     if (lines.size() > status_line) file.status = lines[status_line].substr(0, lines[status_line].find(' '));
     return file;
 }
@@ -151,22 +149,6 @@ Result<std::optional<PostmasterFile>> await_ready(const std::string& data_dir, i
         if (pid == 0 || ready || looks == 0 || is_zombie(pid) || !start_ticks(pid)) return file;
         std::this_thread::sleep_for(pause);
     }
-}
-
-// Asked of the server's own binary; of postgresql.auto.conf where that fails.
-std::string configured(const ServerFiles& place, const std::string& parameter) {
-    Invocation invocation;
-    invocation.argv = {tool(place.bin_dir, "postgres"), "-C", parameter, "-D", place.data_dir};
-    if (!place.config_file.empty())
-        invocation.argv.insert(invocation.argv.end(), {"-c", "config_file=" + place.config_file});
-    invocation.c_locale = true;
-    if (auto outcome = wait_for(invocation); outcome && outcome->ok()) {
-        auto& text = outcome->output;
-        while (!text.empty() && text.back() == '\n') text.pop_back();
-        return text;
-    }
-    const auto text = read_file(place.data_dir + "/postgresql.auto.conf");
-    return text && *text ? parameter_in(**text, parameter).value_or("") : "";
 }
 
 LocalHost inspect(const ServerFiles& place) {
@@ -204,7 +186,7 @@ Result<Survey> survey(const ServerFiles& place) {
         if (!place.bin_dir.empty() && refusal(tool(place.bin_dir, name), to_run)) survey.missing.insert(name);
     if (const auto use = use_of(parent_of(real_place(place.data_dir)))) survey.free_bytes = use->free_bytes;
     if (survey.host.directory_role == DataDirectoryRole::unknown)
-        return fail("cannot look into " + place.data_dir + ": " + survey.host.message);
+        return fail("could not inspect " + place.data_dir + ": " + survey.host.message);
     if (survey.host.directory_role == DataDirectoryRole::empty) return survey;
     const auto version = major_version(place.data_dir);
     if (!version) return fail(version.error());

@@ -1,9 +1,10 @@
 #include <fmt/format.h>
 
 #include "model/view.hpp"
-#include "os/clock.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/rejoin.hpp"
+#include "server/rejoin/retry.hpp"
 
 namespace pgcm::server {
 
@@ -31,13 +32,12 @@ Upstream Rejoin::upstream() const {
 // Old and new copy exist side by side for a while, so that each has places of its own.
 asio::awaitable<Result<void>> Rejoin::place_outside(bool in_place) {
     // With milliseconds: a small database can be cloned twice in one second.
-    const auto now = data().clock().wall();
-    const auto stamp = fmt::format("{}-{:03}", file_stamp(now), (now.time_since_epoch() % 1s) / 1ms);
+    const auto stamp = precise_stamp(data().clock().wall());
     tablespaces_.clear();
     wal_directory_ = survey_.wal_directory;
     if (!in_place && !wal_directory_.empty()) wal_directory_ = own_place(survey_.wal_directory, stamp);
     const auto found = co_await primary_.get(
-        "look for tablespaces on",
+        "list the tablespaces of",
         "SELECT spcname, pg_catalog.pg_tablespace_location(oid) FROM pg_catalog.pg_tablespace WHERE"
         " pg_catalog.pg_tablespace_location(oid) LIKE '/%'");
     if (!found) co_return fail(found.error());
@@ -75,19 +75,43 @@ Detail Rejoin::copy_server(std::string directory) {
     if (!wal_directory_.empty()) argv.push_back("--waldir=" + wal_directory_);
     bool slot_used = false;
     // A connection that was cut off holds it until the primary misses it. It is on the primary only.
-    const bool has_slot = !request_.slot.empty() && !from_standby;
+    const bool has_slot = !request_.slot.empty() && !from_standby && !streams_during_copy_;
     if (has_slot) slot_used = co_await slot_is_free(10s);
     if (slot_used) argv.insert(argv.end(), {"-S", request_.slot});
+    // pg_basebackup drops its own temporary slot before it syncs, which may take minutes: ours has to follow at once.
+    const bool syncs_later = streams_during_copy_ && !wal_reservation_;
+    if (syncs_later) argv.emplace_back("--no-sync");
     auto done = co_await run_with_progress(std::move(invocation));
     if (!done) co_return done;
-    if (has_slot && !slot_used) co_return "without the slot, which somebody still uses";
+    if (syncs_later) {
+        auto synced = co_await reserve_wal();
+        if (synced) synced = co_await sync_clone(directory);
+        if (!synced) co_return fail(synced.error());
+    }
+    if (has_slot && !slot_used) co_return "without the replication slot, which is still active";
     co_return fmt::format("{} kB{}", runner_.total_bytes() / 1024, from_standby ? ", from a standby" : "");
+}
+
+Done Rejoin::sync_clone(std::string directory) {
+    auto invocation = tool_invocation("initdb", Conninfo{});
+    invocation.argv.insert(invocation.argv.end(), {"--sync-only", "-D", directory});
+    const auto synced = co_await run_to_end(std::move(invocation));
+    if (!synced) co_return fail(synced.error());
+    co_return Result<void>{};
+}
+
+// The node's own slot advances with the old standby, past the WAL that the clone will ask for.
+Done Rejoin::reserve_wal() {
+    wal_reservation_.emplace(executor_, site_.resolver, request_.upstream, primary_.called(), site_.command_timeout);
+    return wal_reservation_->order("create a temporary replication slot on",
+                                   "SELECT pg_catalog.pg_create_physical_replication_slot("
+                                   "pg_catalog.concat('clone_by_pgcm_', pg_catalog.pg_backend_pid()), true, true)");
 }
 
 Detail Rejoin::discard_clone() {
     const auto begun = co_await data().is_restored_in_part();
     goes_on_ = clones_by_ == RejoinMethod::pgbackrest && begun.value_or(false);
-    if (goes_on_) co_return "pgBackRest goes on with it";
+    if (goes_on_) co_return "pgBackRest resumes its restore";
     co_return with_detail(co_await data().discard_clone(), "");
 }
 
@@ -109,6 +133,8 @@ Detail Rejoin::restore_backup(std::string directory) {
             argv.insert(argv.end(), {"--tablespace", name + ":" + here});
         argv.insert(argv.end(), {settings().barman, "latest", directory});
     }
+    invocation.output_directories = {directory};
+    for (const auto& tablespace : tablespaces_) invocation.output_directories.push_back(tablespace.here);
     auto done = co_await run_with_progress(copying(std::move(invocation), Conninfo{}));
     if (!done && goes_on_) (void)co_await data().discard_clone();  // it may be that which is in its way
     if (!done) co_return done;
@@ -122,37 +148,68 @@ Done Rejoin::clone_into(std::string directory, bool in_place) {
     const bool restores = clones_by_ != RejoinMethod::basebackup;
     const auto what = restores ? "restore the last backup into " + directory
                                : fmt::format("clone {} into {}", primary_.called(), directory);
-    return runner_.step(program, what, [this, directory, in_place] { return copy(directory, in_place); });
+    const auto began = data().clock().now();
+    const auto done = co_await runner_.step(program, what, [&] { return copy(directory, in_place); });
+    const bool was_costly = runner_.total_bytes() > 0 || data().clock().now() - began > site_.command_timeout;
+    if (done || !was_costly) co_return done;
+    co_return fail(as_failed_copy(done.error(), last_failure_));
+}
+
+Done Rejoin::start_clone() {
+    const auto done = co_await start_and_verify();
+    if (done) co_return done;
+    co_return fail(as_unusable_clone(done.error()));
+}
+
+// A second primary must not run during the copy. A standby keeps running, unless the copy needs its slot.
+Done Rejoin::stop_if_in_the_way() {
+    streams_during_copy_ = false;
+    if (survey_.host.process != Process::running) co_return Result<void>{};
+    if (survey_.host.directory_role == DataDirectoryRole::primary) co_return co_await stop_local();
+    if (request_.slot.empty() || runner_.dry_run()) co_return Result<void>{};
+    if (co_await slot_is_free(0ms)) co_return Result<void>{};
+
+    const auto spare = co_await primary_.get("count the replication slots of",
+                                             "SELECT pg_catalog.current_setting('max_replication_slots')::int"
+                                             " - pg_catalog.count(*) >= 2 FROM pg_catalog.pg_replication_slots");
+    if (!spare) co_return fail(spare.error());
+    const bool from_archive = clones_by_ == RejoinMethod::pgbackrest;  // which also has the WAL
+    const bool by_command = clones_by_ == RejoinMethod::basebackup && !settings().commands.basebackup.empty();
+    streams_during_copy_ = from_archive || (!by_command && spare->single() == "t");
+    if (!streams_during_copy_) co_return co_await stop_local();
+
+    // Only pg_basebackup from the primary is certain to bring the WAL that is written during the copy.
+    const bool brings_wal = clones_by_ == RejoinMethod::basebackup && !request_.copied;
+    if (from_archive || brings_wal) co_return Result<void>{};
+    co_return co_await reserve_wal();
 }
 
 Done Rejoin::by_clone_beside() {
     const auto path = co_await data().clone_path();
     if (!path) co_return fail(path.error());
-    auto done =
-        co_await runner_.step("discard", "remove what an earlier clone left", [this] { return discard_clone(); });
+    auto done = co_await runner_.step("discard", "remove any incomplete clone", [this] { return discard_clone(); });
     if (done) done = co_await provide_our_slot();
-    // A second primary must not go on meanwhile; a standby may, it can still be read, unless it holds the slot.
-    bool in_the_way = survey_.host.directory_role == DataDirectoryRole::primary;
-    const bool from_archive = clones_by_ == RejoinMethod::pgbackrest;  // also what the slot has let go meanwhile
-    if (!in_the_way && !request_.slot.empty() && !from_archive && !runner_.dry_run())
-        in_the_way = !co_await slot_is_free(0ms);
-    if (done && in_the_way && survey_.host.process == Process::running) done = co_await stop_local();
+    if (done) done = co_await stop_if_in_the_way();
+    // A former primary's WAL goes to the archive before the long copy.
+    const bool was_primary = survey_.host.directory_role == DataDirectoryRole::primary;
+    if (done && was_primary) done = co_await preserve_wal();
     if (done) done = co_await clone_into(*path, false);
     Steps complete{
-        {"adopt", "give the clone this node's configuration", [&] { return data().adopt_configuration(*path); }},
-        {"standby", "make it a standby of " + primary_.called(),
+        {"adopt", "copy this node's configuration into the clone", [&] { return data().adopt_configuration(*path); }},
+        {"standby", "configure it as a standby of " + primary_.called(),
          [&] { return data().prepare_standby(*path, upstream()); }},
-        {"accept", "declare the clone complete", [this] { return data().accept_clone(); }},
+        {"accept", "mark the clone as complete", [this] { return data().accept_clone(); }},
     };
     if (done) done = co_await runner_.run(std::move(complete));
     if (done) done = co_await stop_local();
+    if (done) done = co_await preserve_wal();
     Steps replace{
-        {"swap", "put the clone in the place of the data directory", [this] { return data().swap_in(); }},
-        {"unmark", "clear the mark of a broken directory", [this] { return data().clear_rewinding(); }},
+        {"swap", "replace the data directory with the clone", [this] { return data().swap_in(); }},
+        {"unmark", "mark the data directory as usable", [this] { return data().clear_rewinding(); }},
     };
     if (done) done = co_await runner_.run(std::move(replace));
     if (!done) co_return done;
-    done = co_await start_and_verify();
+    done = co_await start_clone();
     if (done || done.error().code == ErrorCode::interrupted) co_return done;
     const std::string what =
         settings().keep_old ? "remove old data directories but the first" : "remove old data directories";
@@ -170,7 +227,7 @@ Done Rejoin::empty_place() {
         steps.emplace_back("remove", "remove the directories",
                            [this] { return run_command(settings().commands.remove_dirs); });
     if (!commands.create_dirs.empty())
-        steps.emplace_back("create", "make the directories",
+        steps.emplace_back("create", "create the directories",
                            [this] { return run_command(settings().commands.create_dirs); });
     return runner_.run(std::move(steps));
 }
@@ -180,9 +237,9 @@ Done Rejoin::empty_place() {
 Detail Rejoin::rehearse() {
     const auto made = co_await copy(settings().data_dir, true);
     cloned_ = made.has_value();
-    if (cloned_) co_return "the directory was empty: the clone is made";
+    if (cloned_) co_return "the directory was empty, so the clone is complete";
     if (made.error().what.find("not empty") == std::string::npos) co_return fail(made.error());
-    co_return "only the old data are in the way";
+    co_return "it can, once the old data is removed";
 }
 
 Done Rejoin::by_clone_in_place() {
@@ -190,12 +247,13 @@ Done Rejoin::by_clone_in_place() {
     const bool commands_only = !was_visible && !settings().commands.basebackup.empty();
     auto done = co_await provide_our_slot();
     if (done) done = co_await stop_local();
+    if (done) done = co_await preserve_wal();
     Steps before;
     if (was_visible)
         before.emplace_back("save", "save the configuration", [this] { return data().save_configuration(); });
     // Other tools would write over the data that are still there.
     if ((was_visible || commands_only) && clones_by_ == RejoinMethod::basebackup)
-        before.emplace_back("rehearse", "see that a clone can be made", [this] { return rehearse(); });
+        before.emplace_back("rehearse", "check that pg_basebackup can run", [this] { return rehearse(); });
     if (!commands_only)
         before.emplace_back("mark", "mark the data directory as being replaced",
                             [this] { return data().mark_rewinding("clone in place from " + request_.to.str()); });
@@ -209,10 +267,10 @@ Done Rejoin::by_clone_in_place() {
         else  // an earlier attempt may have saved it before it was cut short
             done = co_await runner_.attempt("restore", "restore the configuration", restore);
         if (done)
-            done = co_await runner_.step("standby", "make it a standby of " + primary_.called(),
+            done = co_await runner_.step("standby", "configure it as a standby of " + primary_.called(),
                                          [this] { return make_standby(); });
     }
-    if (done) done = co_await start_and_verify();
+    if (done) done = co_await start_clone();
     co_return done;
 }
 

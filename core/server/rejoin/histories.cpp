@@ -5,15 +5,16 @@
 
 #include "postgres/timeline_history.hpp"
 #include "server/rejoin/rejoin.hpp"
+#include "server/rejoin/target_timeline.hpp"
 
 namespace pgcm::server {
 
 std::string Rejoin::diagnostics() const {
-    if (!visible()) return "no data directory in sight";
+    if (!visible()) return "no local data directory";
     const auto& host = survey_.host;
     const auto yes = [](bool is) { return is ? "yes" : "no"; };
     const auto ours = survey_.timeline ? to_string(*survey_.timeline) : "unknown";
-    std::string text = "a pg_rewind or a clone ended half-way here";
+    std::string text = "a pg_rewind or clone was interrupted";
     if (!host.rewinding) {
         const auto state = host.process == Process::running ? "running" : host.cluster_state.value_or("unknown");
         text = fmt::format("here: timeline {}, {}", ours, state);
@@ -35,20 +36,16 @@ std::string Rejoin::diagnostics() const {
 }
 
 asio::awaitable<void> Rejoin::read_history() {
-    history_.clear();
-    if (*facts_.timeline == Timeline{1}) co_return;
-    ServerConnection peer{executor_, site_.resolver, for_replication(request_.upstream), primary_.called(),
-                          site_.command_timeout};
-    const auto table = co_await peer.ask("TIMELINE_HISTORY " + to_string(*facts_.timeline));
-    const bool told = table && !table->rows.empty() && table->rows[0].size() == 2 && table->rows[0][1];
-    if (told) history_ = postgres::read_history(*table->rows[0][1]);
+    const auto file = co_await fetch_history(site_, primary_, *facts_.timeline);
+    history_file_ = file.value_or("");
+    history_ = postgres::read_history(history_file_);
 }
 
 // Why a new upstream alone would not do; empty when it does. The primary has the very bytes with which the local
 // server ended its WAL: then all of that WAL is a part of the primary's, and it still has what comes after, too.
 asio::awaitable<std::string> Rejoin::against_reattaching() {
     if (!visible()) co_return "there is no data directory";
-    if (survey_.host.rewinding) co_return "an earlier pg_rewind, or a clone, ended half-way";
+    if (survey_.host.rewinding) co_return "an earlier pg_rewind or clone was interrupted";
     if (survey_.host.process != Process::stopped) co_return "the local server runs";
     const auto& tail = survey_.wal_tail;
     if (!tail) co_return "the local server was not shut down cleanly as a primary";
@@ -93,9 +90,8 @@ asio::awaitable<std::string> Rejoin::against_the_fork() {
         const auto there = co_await read_wal(site_, request_.upstream, *fork, from);
         if (!there) continue;
         if (*there == *here) co_return "";
-        co_return fmt::format(
-            "the two histories had parted before {}, and pg_rewind cannot see it: both have a timeline {}",
-            to_string(fork->lsn), to_string(fork->timeline));
+        co_return fmt::format("the servers diverged before {}, which pg_rewind cannot detect: both have a timeline {}",
+                              to_string(fork->lsn), to_string(fork->timeline));
     }
     co_return "";
 }

@@ -5,21 +5,10 @@
 #include <boost/asio/this_coro.hpp>
 
 #include "postgres/role_settings.hpp"
+#include "server/rejoin/leftover_wal.hpp"
+#include "server/rejoin/retry.hpp"
 
 namespace pgcm::server {
-namespace {
-
-// Nothing is tried for ever: the pauses between attempts grow (agent/agent_operations), and then a person has to look.
-Result<void> may_try_again(const OperationFile& before) {
-    constexpr int most_attempts = 10;
-    if (before.step != failed_step || before.attempts < most_attempts) return {};
-    return fail(ErrorCode::refused,
-                fmt::format("{} attempts to rejoin {} failed, and a person has to look: mend the cause, then `pgcm "
-                            "demote` tries again; the last: {}",
-                            before.attempts, before.to, before.why));
-}
-
-}  // namespace
 
 std::string program_of(RejoinMethod method) {
     const bool of_postgres = method == RejoinMethod::rewind || method == RejoinMethod::basebackup;
@@ -30,6 +19,7 @@ Rejoin::Rejoin(asio::any_io_executor executor, Site& site, RejoinRequest request
     : executor_(executor),
       site_(site),
       request_(std::move(request)),
+      started_(file.started),
       runner_(site, "rejoin", std::move(file)),
       primary_(executor, site.resolver, request_.upstream, "the primary " + request_.to.str(), site.command_timeout) {}
 
@@ -45,15 +35,15 @@ Result<void> Rejoin::check_system() const {
     if (!survey_.host.system_identifier) {
         if (survey_.host.rewinding || request_.method > Method::rewind) return {};
         return fail(ErrorCode::refused,
-                    "the data directory does not say which system it belongs to: " + survey_.host.message,
-                    "--method basebackup replaces it all the same");
+                    "could not read the system identifier of the data directory: " + survey_.host.message,
+                    "to replace it, run: pgcm demote --method basebackup");
     }
     if (*survey_.host.system_identifier == facts_.system_identifier) return {};
     return fail(
         ErrorCode::refused,
         fmt::format("{} belongs to another cluster: its system identifier is {}, the local data directory's is {}",
                     primary_.called(), facts_.system_identifier, *survey_.host.system_identifier),
-        "is its conninfo right? The data of another cluster are not replaced; move them away by hand");
+        "check the node's conninfo, or move the local data directory away");
 }
 
 // A wrong name or a virtual address may lead back to the very server that is to be rebuilt.
@@ -68,7 +58,7 @@ Done Rejoin::look_for_ourselves() {
     co_return fail(ErrorCode::refused,
                    fmt::format("{}:{}, the address of {}, leads to the local server itself", address.host, address.port,
                                request_.to.str()),
-                   "mend its conninfo, or what resolves that name (/etc/hosts, a virtual address)");
+                   "correct its conninfo, or the name resolution (/etc/hosts, a virtual address)");
 }
 
 // All that must be known before anything is touched.
@@ -80,7 +70,7 @@ Done Rejoin::look() {
         co_return fail(ErrorCode::refused, primary_.called() + " is a standby itself",
                        "name the primary with --to NODE");
     if (!facts_.timeline || facts_.system_identifier == 0)
-        co_return fail(primary_.called() + " does not say what it is");
+        co_return fail(primary_.called() + " did not report its timeline and system identifier");
     co_await read_history();
     const auto mark = co_await primary_.ask(postgres::read_setting(postgres::mark_setting));
     if (mark) mark_ = mark->single().value_or("");
@@ -101,7 +91,7 @@ Done Rejoin::look() {
 
 // Why pg_rewind would not help; empty when it may.
 std::string Rejoin::against_rewind() const {
-    if (survey_.host.rewinding) return "an earlier pg_rewind ended half-way";
+    if (survey_.host.rewinding) return "an earlier pg_rewind was interrupted";
     if (!settings().commands.rewind.empty()) return {};
     if (survey_.missing.contains("pg_rewind")) return "there is no pg_rewind in " + settings().bin_dir;
     if (!visible()) return "there is no data directory";
@@ -137,7 +127,7 @@ asio::awaitable<std::string> Rejoin::against_clone(RejoinMethod method) {
     const auto bytes = text.empty() ? 0ULL : std::strtoull(text.c_str(), nullptr, 10);
     constexpr std::uint64_t for_wal = 64ULL << 20U;
     if (survey_.free_bytes && *survey_.free_bytes < bytes + bytes / 20 + for_wal)
-        co_return fmt::format("there is no room for a second copy: {} bytes are free, {} needed", *survey_.free_bytes,
+        co_return fmt::format("not enough disk space for a clone: {} bytes are free, {} needed", *survey_.free_bytes,
                               bytes + bytes / 20 + for_wal);
     co_return "";
 }
@@ -165,15 +155,16 @@ asio::awaitable<Result<std::vector<RejoinMethod>>> Rejoin::possible() {
         reasons += (reasons.empty() ? "" : "; ") + name + ": " + reason;
     }
     if (possible.empty())
-        co_return fail(ErrorCode::refused, "no way to rejoin: " + reasons, "solve the named problem first");
+        co_return fail(ErrorCode::refused, "no rejoin method is possible: " + reasons,
+                       "fix one of these causes, then run: pgcm demote");
     co_return possible;
 }
 
 // The least that is enough, and where it does not come to stream, the next.
 Done Rejoin::by_any_method() {
-    std::string reason = "it was not asked for";
+    std::string reason = "another method was requested";
     if (request_.method == Method::automatic) reason = co_await against_reattaching();
-    runner_.found("find", "find out what is needed",
+    runner_.found("find", "choose the rejoin method",
                   fmt::format("{}; a new upstream alone {}", diagnostics(),
                               reason.empty() ? "is enough" : "is not enough: " + reason));
     if (reason.empty()) {
@@ -191,6 +182,19 @@ Done Rejoin::by_any_method() {
     }
 }
 
+// The previous attempt left a complete clone that did not work. Another one is made only if the error has changed.
+Done Rejoin::retry_clone() {
+    auto done = co_await provide_our_slot();
+    if (done && survey_.host.process == Process::running) done = co_await stop_local();
+    if (!done) co_return done;
+
+    done = co_await start_clone();
+    if (done || done.error().code == ErrorCode::interrupted) co_return done;
+    if (same_server_error(done.error().what, last_failure_)) co_return done;
+    if (auto surveyed = co_await survey_again(); !surveyed) co_return surveyed;
+    co_return co_await by_any_method();
+}
+
 Done Rejoin::by(RejoinMethod method) {
     if (method == RejoinMethod::rewind) return by_rewind();
     clones_by_ = method;
@@ -202,8 +206,9 @@ Done Rejoin::by_reattaching() {
     auto done = co_await provide_our_slot();
     if (done) done = co_await stop_local();
     if (done)
-        done = co_await runner_.step("standby", "make it a standby of " + primary_.called(),
+        done = co_await runner_.step("standby", "configure it as a standby of " + primary_.called(),
                                      [this] { return data().prepare_standby(settings().data_dir, upstream()); });
+    if (done) done = co_await archive_leftover_wal(site_, runner_);
     if (done) done = co_await start_and_verify();
     co_return done;
 }
@@ -211,7 +216,8 @@ Done Rejoin::by_reattaching() {
 Done Rejoin::provide_our_slot() {
     Steps steps;
     if (!request_.slot.empty())
-        steps.emplace_back("slot", fmt::format("have the slot {} on {}", request_.slot, primary_.called()),
+        steps.emplace_back("slot",
+                           fmt::format("create the replication slot {} on {}", request_.slot, primary_.called()),
                            [this] { return provide_slot(primary_, request_.slot); });
     return runner_.run(std::move(steps));
 }
@@ -228,7 +234,7 @@ Detail Rejoin::await_turn() {
         " AND l.objid = 1 AND l.objsubid = 2 AND l.granted AND a.usename = current_user)",
         request_.rebuild_lock->lock_class, static_cast<std::uint32_t>(request_.rebuild_lock->lock_class));
     for (;;) {
-        const auto mine = co_await turn_->get("ask for a turn on", lock);
+        const auto mine = co_await turn_->get("take the rebuild lock on", lock);
         if (!mine) co_return fail(mine.error());
         if (mine->single() == "t" && (!request_.rebuild_lock->spares_vote || request_.rebuild_lock->spares_vote()))
             co_return std::string{};
@@ -242,12 +248,13 @@ Done Rejoin::stop_local() {
         survey_.host.process != Process::stopped && survey_.host.directory_role == DataDirectoryRole::standby;
     Steps steps;
     if (request_.rebuild_lock && votes && !turn_)
-        steps.emplace_back("turn",
-                           "see that the primary can do without its vote, and that no other standby is down for this",
+        steps.emplace_back("turn", "wait until the primary keeps its quorum without this standby",
                            [this] { return await_turn(); });
-    steps.emplace_back("stop", "stop the local server",
-                       [this] { return site_.server.stop(StopMode::fast, site_.command_timeout); });
-    steps.emplace_back("ask_again", "see that " + primary_.called() + " is another server, and primary",
+    steps.emplace_back("stop", "stop the local server", [this] {
+        stopped_ = true;
+        return site_.server.stop(StopMode::clean, site_.command_timeout);
+    });
+    steps.emplace_back("ask_again", "check that " + primary_.called() + " is still running as a primary",
                        [this] { return ask_primary_again(); });
     return runner_.run(std::move(steps));
 }
@@ -257,7 +264,7 @@ Done Rejoin::ask_primary_again() {
     const auto facts = co_await facts_of(primary_);
     if (!facts) co_return fail(facts.error());
     if (facts->in_recovery || facts->system_identifier != facts_.system_identifier)
-        co_return fail(ErrorCode::refused, primary_.called() + " is no primary of this cluster any more");
+        co_return fail(ErrorCode::refused, primary_.called() + " is no longer a primary of this cluster");
     co_return Result<void>{};
 }
 
@@ -265,6 +272,8 @@ Detail Rejoin::start() {
     old_walsenders_.clear();
     if (const auto before = co_await walsenders())
         for (const auto& row : before->rows) old_walsenders_.insert(row.at(0).value_or(""));
+    const auto recorded = co_await data().record_timeline(*facts_.timeline, history_file_);
+    if (!recorded) co_return fail(recorded.error());
     const auto pid = co_await site_.server.start(true, site_.command_timeout);
     if (!pid) co_return fail(pid.error());
     co_return *pid != 0 ? fmt::format("pid {}", *pid) : "";
@@ -273,7 +282,7 @@ Detail Rejoin::start() {
 Done Rejoin::start_and_verify() {
     return runner_.run({
         {"start", "start the local server", [this] { return start(); }},
-        {"prove_streaming", "see that it streams from " + primary_.called(), [this] { return verify_streaming(); }},
+        {"prove_streaming", "wait until it streams from " + primary_.called(), [this] { return verify_streaming(); }},
     });
 }
 
@@ -297,18 +306,30 @@ Detail Rejoin::drop_peer_slots() {
 
 asio::awaitable<Result<OperationReport>> Rejoin::run(std::optional<OperationFile> previous) {
     auto done = co_await look();
+    if (done) done = co_await persist_conflict();
     if (!done) co_return fail(done.error());
+    const bool failed_before = previous && previous->step == failed_step && previous->to == request_.to.str();
+    if (failed_before && !runner_.dry_run()) last_failure_ = previous->why;
+    const bool is_standby = survey_.host.directory_role == DataDirectoryRole::standby && !survey_.host.rewinding;
     const bool was_started = previous && only_proof_is_left(*previous) && previous->to == request_.to.str();
     if (was_started && co_await streams_already())
-        runner_.skip("prove_streaming", "go on where the last attempt ended", "it streams already");
+        runner_.skip("prove_streaming", "resume the previous attempt", "it streams already");
+    else if (is_standby && is_unusable_clone(last_failure_))
+        done = co_await retry_clone();
     else
         done = co_await by_any_method();
+    wal_reservation_.reset();
     if (done)
         done = co_await runner_.attempt("drop_old", "remove old data directories", [this] { return drop_all_old(); });
     if (done && !request_.peer_slots.empty())
         done = co_await runner_.attempt("drop_slots", "drop the slots of other standbys",
                                         [this] { return drop_peer_slots(); });
-    co_return co_await runner_.finish(std::move(done));
+    auto report = co_await runner_.finish(std::move(done));
+
+    // A requested clone failed beside a standby that is intact. The file would exclude that standby from elections.
+    const bool intact = streams_during_copy_ && !stopped_ && request_.method != Method::automatic;
+    if (!report && intact && report.error().code != ErrorCode::interrupted) (void)co_await data().remove_operation();
+    co_return report;
 }
 
 asio::awaitable<Result<OperationReport>> rejoin(Site& site, RejoinRequest request) {
@@ -320,6 +341,7 @@ asio::awaitable<Result<OperationReport>> rejoin(Site& site, RejoinRequest reques
     file.to = request.to.str();
     file.method = name_of(request.method);
     file.why = request.why;
+    file.started = std::chrono::floor<milliseconds>(site.server.data().clock().wall());
     if (before && before->operation == "rejoin" && before->to == file.to) {
         if (auto allowed = may_try_again(*before); !allowed && !site.dry_run) co_return fail(allowed.error());
         file.started = before->started;

@@ -27,6 +27,7 @@ class Rejoin {
     asio::awaitable<std::string> against_clone(RejoinMethod method);
     asio::awaitable<Result<std::vector<RejoinMethod>>> possible();
     Done by_any_method();
+    Done retry_clone();
     Done by(RejoinMethod method);
     Done by_reattaching();
     Done provide_our_slot();
@@ -46,8 +47,17 @@ class Rejoin {
     std::optional<WalEnd> fork_by_numbers() const;
     asio::awaitable<std::string> against_the_fork();
 
+    // preserve_wal.cpp
+    asio::awaitable<std::optional<TimelineSwitch>> proven_fork();
+    Detail saved_wal_path(std::string kind);
+    Done persist_conflict();
+    Detail archive_wal();
+    Detail save_diverged_wal();
+    Done preserve_wal();
+
     // rewind.cpp
     Done by_rewind();
+    asio::awaitable<bool> primary_is_checkpointing();
     Detail checkpoint_primary();
     Detail recover_alone();
     Detail keep_wal(bool again);
@@ -66,6 +76,10 @@ class Rejoin {
 
     // clone.cpp
     Done by_clone_beside();
+    Done stop_if_in_the_way();
+    Done reserve_wal();
+    Done sync_clone(std::string directory);
+    Done start_clone();
     Done by_clone_in_place();
     Done clone_into(std::string directory, bool in_place);
     Detail copy(std::string directory, bool in_place);
@@ -85,6 +99,7 @@ class Rejoin {
         std::optional<Lsn> replayed;
         std::string trouble;
         bool starting = false;  // the local server is up, and lets nobody in yet
+        bool busy = false;      // its startup process is not waiting for WAL
         bool lost = false;      // no answer from the primary
         bool both() const;
     };
@@ -103,12 +118,15 @@ class Rejoin {
     asio::any_io_executor executor_;
     Site& site_;
     RejoinRequest request_;
+    WallTime started_;          // of the first attempt
+    std::string last_failure_;  // of the previous attempt; empty: none
     OperationRunner runner_;
     ServerConnection primary_;
     std::optional<ServerConnection> turn_;  // the session that holds the lock of request_.rebuild_lock
     ServerFacts facts_;                     // of the primary
     std::string mark_;                      // of its last promotion, as it stands there; empty: none seen
     std::vector<TimelineSwitch> history_;   // of its timeline; empty where that is the first, or could not be read
+    std::string history_file_;              // the same as text
     Survey survey_;
     Conninfo conninfo_;                     // primary_conninfo as it will be
     std::set<std::string> old_walsenders_;  // pids, of before the start
@@ -119,6 +137,10 @@ class Rejoin {
     };
     std::vector<Tablespace> tablespaces_;
     std::string wal_directory_;
+    std::optional<ServerConnection> wal_reservation_;  // the session that owns a temporary slot for the clone
+    bool streams_during_copy_ = false;                 // the old standby runs, and uses this node's slot
+    bool stopped_ = false;                             // this attempt has stopped the server
+    bool wal_preserved_ = false;
     bool goes_on_ = false;    // a restore that was interrupted
     bool cloned_ = false;     // in place, by the rehearsal: there was nothing in the way
     bool untouched_ = false;  // pg_rewind failed, but before it changed anything

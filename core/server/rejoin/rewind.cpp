@@ -12,8 +12,8 @@ namespace {
 
 constexpr int first_with_config_file_option = 15;
 constexpr int first_with_restore_option = 13;
-constexpr auto no_deadline = std::chrono::hours{24 * 30};  // silence ends a copy, not its length
 constexpr int silence_factor = 10;
+constexpr int longest_checkpoint_factor = 120;
 
 }  // namespace
 
@@ -32,6 +32,14 @@ Conninfo Rejoin::for_tools(const Conninfo& conninfo, const std::string& applicat
     auto made = conninfo.without_password();
     // Under the node's own name it could become the synchronous standby, and confirm nothing.
     made.set("application_name", application);
+
+    // Settings of the database or the role must not restrict or end the session.
+    auto options =
+        made.get("options").value_or("") + " -c role=none -c statement_timeout=0 -c jit=off -c work_mem=32MB";
+    if (primary_.version() >= 140000) options += " -c idle_session_timeout=0";
+    if (primary_.version() >= 170000) options += " -c transaction_timeout=0";
+    made.set("options", options);
+
     made.set_default("connect_timeout", "10").set_default("keepalives_idle", "10");
     return made.set_default("keepalives_interval", "5").set_default("keepalives_count", "3");
 }
@@ -86,7 +94,15 @@ Detail Rejoin::run_command(const Command& command) {
 Detail Rejoin::run_copying_command(const Command& command, const std::string& directory) {
     auto invocation = copying(from(command, placeholders(directory)), conninfo_);
     invocation.input = conninfo_.get("password").value_or("") + "\n" + settings_of_standby(upstream());
+    invocation.output_directories = {directory};
     return run_with_progress(std::move(invocation));
+}
+
+asio::awaitable<bool> Rejoin::primary_is_checkpointing() {
+    const auto busy = co_await primary_.ask(
+        "SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'checkpointer'"
+        " AND wait_event IS DISTINCT FROM 'CheckpointerMain'");
+    co_return busy && !busy->rows.empty();
 }
 
 // pg_rewind believes the primary's control file, which shows the old timeline until the first checkpoint (FACTS.md 14).
@@ -94,12 +110,16 @@ Detail Rejoin::checkpoint_primary() {
     const auto written = co_await checkpoint(primary_);
     const std::string trouble = written ? "" : written.error().what;
     const auto& clock = data().clock();
-    const auto deadline = clock.now() + site_.follow_check_after;
+    // PostgreSQL shows that a checkpoint runs, but not how far it is. It writes shared_buffers at most.
+    const auto limit = clock.now() + longest_checkpoint_factor * site_.command_timeout;
+    auto deadline = clock.now() + site_.follow_check_after;
     for (;;) {
         const auto facts = co_await facts_of(primary_);
         if (!facts) co_return fail(facts.error());
         if (facts->control_timeline && facts->control_timeline == facts->timeline)
             co_return written ? "done" : "it has had one since its promotion; " + trouble;
+        const bool checkpointing = co_await primary_is_checkpointing();
+        if (checkpointing) deadline = std::min<BootTime>(limit, clock.now() + site_.follow_check_after);
         if (clock.now() >= deadline)
             co_return fail("the primary has not written a checkpoint since its promotion" +
                            (trouble.empty() ? "" : "; " + trouble));
@@ -113,7 +133,7 @@ Detail Rejoin::recover_alone() {
     if (survey_.shut_down) co_return "it was shut down cleanly";
     const auto cleared = co_await data().clear_signals();
     if (!cleared) co_return fail(cleared.error());
-    co_await site_.server.wait_until_reaped(data().clock().now() + site_.command_timeout);
+    if (auto prepared = co_await data().prepare_runtime_files(); !prepared) co_return fail(prepared.error());
     auto invocation = tool_invocation("postgres", Conninfo{});
     invocation.plain_rights = true;
     auto& argv = invocation.argv;
@@ -122,13 +142,13 @@ Detail Rejoin::recover_alone() {
     argv.emplace_back("template1");
     const auto recovered = co_await run_to_end(std::move(invocation));
     if (!recovered) co_return fail(recovered.error());
-    co_return "recovered from its crash";
+    co_return "crash recovery completed";
 }
 
 // Without them the standby may have to be copied whole.
 Detail Rejoin::keep_wal(bool again) {
     const auto fork = fork_by_numbers();
-    if (!fork) co_return "it is not known where the histories part";
+    if (!fork) co_return "the fork point is unknown";
     const auto kept = co_await data().keep_wal({fork->timeline, fork->lsn}, fork->segment_bytes, again);
     co_return kept ? "" : kept.error().what;
 }
@@ -136,6 +156,7 @@ Detail Rejoin::keep_wal(bool again) {
 Done Rejoin::restore() {
     auto done = co_await data().restore_configuration();
     if (done) done = co_await data().restore_wal();
+    if (done) done = co_await data().clear_copied_archive_status();
     co_return done;
 }
 
@@ -179,32 +200,37 @@ Detail Rejoin::make_standby() {
 Done Rejoin::by_rewind() {
     const bool was_standby = survey_.host.directory_role == DataDirectoryRole::standby;
     const bool again = survey_.host.rewinding;
-    auto done = co_await runner_.step("checkpoint", "a checkpoint on " + primary_.called(),
-                                      [this] { return checkpoint_primary(); });
-    if (done) done = co_await provide_our_slot();
-    if (done) done = co_await stop_local();
+    // The checkpoint may take long. Meanwhile a standby keeps serving, but a second primary must not.
+    auto done = co_await provide_our_slot();
+    if (done && !was_standby) done = co_await stop_local();
+    if (done)
+        done = co_await runner_.step("checkpoint", "run a checkpoint on " + primary_.called(),
+                                     [this] { return checkpoint_primary(); });
+    if (done && was_standby) done = co_await stop_local();
+    if (done) done = co_await preserve_wal();
     Steps steps;
     if (visible()) {
         steps.emplace_back("save", "save the configuration", [this] { return data().save_configuration(); });
         steps.emplace_back("mark", "mark the data directory as being rewound",
                            [this] { return data().mark_rewinding("pg_rewind from " + request_.to.str()); });
         if (settings().commands.rewind.empty()) {
-            steps.emplace_back("recover", "recover it to a clean shutdown", [this] { return recover_alone(); });
-            steps.emplace_back("keep_wal", "keep the WAL that the standby may begin with",
+            steps.emplace_back("recover", "run crash recovery", [this] { return recover_alone(); });
+            steps.emplace_back("keep_wal", "retain the WAL needed for recovery",
                                [this, again] { return keep_wal(again); });
         }
     }
-    steps.emplace_back("pg_rewind", "rewind it to where the histories part", [this] { return rewind(); });
+    steps.emplace_back("pg_rewind", "rewind it to the fork point", [this] { return rewind(); });
     if (done) done = co_await runner_.run(std::move(steps));
     if (!done && untouched_) {
-        const auto cleared = co_await runner_.step("unmark", "clear the mark: pg_rewind changed nothing",
-                                                   [this, was_standby] { return clear_mark(was_standby); });
+        const auto cleared =
+            co_await runner_.step("unmark", "mark the data directory as usable: pg_rewind changed nothing",
+                                  [this, was_standby] { return clear_mark(was_standby); });
         co_return cleared ? done : cleared;
     }
     if (done && visible()) {
         done = co_await runner_.step("restore", "restore the configuration and the WAL", [this] { return restore(); });
         if (done)
-            done = co_await runner_.step("standby", "make it a standby of " + primary_.called(),
+            done = co_await runner_.step("standby", "configure it as a standby of " + primary_.called(),
                                          [this] { return make_standby(); });
     }
     if (done) done = co_await start_and_verify();

@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "server/recovery_progress.hpp"
 #include "server/rejoin/rejoin.hpp"
 
 namespace pgcm::server {
@@ -9,7 +10,8 @@ namespace {
 
 constexpr auto patient_interval = 200ms;  // once it is clear that it takes its time
 constexpr auto in_a_hurry = 2s;
-constexpr int longest_replay = 4;  // times follow_check_after, while it gets on
+// Times follow_check_after. One WAL record, or one call of restore_command, may take long.
+constexpr int longest_replay_stall = 4;
 // A walreceiver that is sent away shows as streaming for a moment, too.
 constexpr auto lasting = 300ms;
 
@@ -29,7 +31,9 @@ asio::awaitable<postgres::Answer<postgres::Table>> Rejoin::walsenders() {
 // Whether the local server says that it streams, and on the primary's timeline; how far it has replayed.
 asio::awaitable<void> Rejoin::ask_local(ServerConnection& local, Ends& ends) {
     const auto rows = co_await local.ask(
-        "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.pg_last_wal_replay_lsn(), r.pid, r.status, r.received_tli"
+        "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.pg_last_wal_replay_lsn(), r.pid, r.status, r.received_tli,"
+        " NOT EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup' AND wait_event IN"
+        " ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryWalAll', 'RecoveryPause'))"
         " FROM (SELECT 1) one LEFT JOIN pg_catalog.pg_stat_wal_receiver r ON true",
         std::min<milliseconds>(site_.command_timeout, 5s));
     if (!rows) {
@@ -39,9 +43,10 @@ asio::awaitable<void> Rejoin::ask_local(ServerConnection& local, Ends& ends) {
         ends.local = ends.starting ? End::hidden : End::no;
         co_return;
     }
-    if (rows->rows.size() != 1 || rows->rows[0].size() != 5) co_return;
+    if (rows->rows.size() != 1 || rows->rows[0].size() != 6) co_return;
     const auto& row = rows->rows[0];
     if (row[1]) ends.replayed = parse_lsn(*row[1]);
+    ends.busy = row[0] == "t" && row[5] == "t";
     if (row[0] != "t") {
         ends.trouble = "it is not in recovery";
     } else if (!row[2]) {
@@ -96,16 +101,18 @@ Detail Rejoin::verify_streaming() {
     const auto fork = history_.empty() ? std::nullopt : std::optional{history_.back().end};
     std::optional<BootTime> streams_since;
     std::optional<Lsn> replayed;
-    std::string trouble = "nothing was seen of it";
+    std::string trouble = "the server did not respond";
     const bool in_sight = !server_processes(data().directory()).empty();
     bool lost = false;
+    RecoveryProgress recovery{data().directory(), clock};
+    auto progressed_at = began;
     while (clock.now() < deadline) {
         const auto ends = co_await both_ends(local);
         const auto now = clock.now();
         // This standby has all that it was to get, and may have to take over. A new session was tried in between.
         if (lost && ends.lost)
-            co_return fail(ErrorCode::interrupted, primary_.called() + " was lost meanwhile",
-                           "this standby is complete; its agent goes on when there is a primary again");
+            co_return fail(ErrorCode::interrupted, primary_.called() + " became unreachable",
+                           "the standby is complete; its agent continues when a primary is available");
         lost = ends.lost;
         if (!ends.both()) streams_since.reset();
         if (ends.both() && !streams_since) streams_since = now;
@@ -114,17 +121,21 @@ Detail Rejoin::verify_streaming() {
             co_return "it streams timeline " + to_string(*facts_.timeline);
         trouble = ends.trouble;
         if (in_sight && server_processes(data().directory()).empty()) {
-            trouble = "the server ended";
+            trouble = "the server exited";
             break;
         }
-        if (ends.starting || ends.replayed != replayed)
-            deadline = std::min(now + site_.follow_check_after, began + longest_replay * site_.follow_check_after);
-        replayed = ends.replayed;
+        const bool replays = ends.replayed > replayed;
+        replayed = std::max(replayed, ends.replayed);
+        bool advanced = replays;
+        if (!advanced && ends.starting) advanced = co_await recovery.advanced();
+        if (advanced) progressed_at = now;
+        const auto stalled_at = progressed_at + longest_replay_stall * site_.follow_check_after;
+        if (replays || ends.starting || ends.busy) deadline = std::min(now + site_.follow_check_after, stalled_at);
         co_await pause_for(now - began < in_a_hurry ? look_interval : patient_interval);
     }
-    const auto log = co_await data().log_tail();
-    const auto last = log ? log->substr(log->find_last_of('\n', log->size() < 2 ? 0 : log->size() - 2) + 1) : "";
-    co_return fail(ErrorCode::timeout, fmt::format("it does not stream: {}", trouble), last);
+    const auto error = co_await data().server_error();
+    if (!error.empty()) trouble = error;
+    co_return fail(ErrorCode::timeout, "the standby does not stream: " + trouble, "check the server log");
 }
 
 }  // namespace pgcm::server

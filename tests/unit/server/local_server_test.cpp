@@ -171,6 +171,25 @@ TEST_F(ServerTest, StopsEvenWithAStoppedBackend) {
     server.start();
 }
 
+TEST_F(ServerTest, ACleanStopIsEscalatedOnlyWithoutProgress) {
+    TestServer server{directory, "a", 5501};
+    server.initdb();
+    ASSERT_TRUE(loop.wait(
+        server.data->set_parameters({{"archive_mode", "on"}, {"archive_command", "sleep 0.2; cp %p ../%f"}})));
+    server.start();
+    std::string last;
+    for (int segments = 0; segments < 25; ++segments)
+        last = server.ask("CREATE TABLE t (); DROP TABLE t; SELECT pg_walfile_name(pg_switch_wal() - 1)");
+    EXPECT_TRUE(loop.wait(server.server->stop(StopMode::clean, 3s)));
+    EXPECT_TRUE(test::there(directory / last));
+
+    server.start();
+    const int checkpointer = child_named(server, "checkpointer");
+    ASSERT_GT(checkpointer, 0);
+    ::kill(checkpointer, SIGSTOP);
+    EXPECT_TRUE(loop.wait(server.server->stop(StopMode::clean, 3s)));
+}
+
 TEST_F(ServerTest, DownMeansThatNoProcessIsLeft) {
     TestServer server{directory, "a", 5501};
     server.initdb();

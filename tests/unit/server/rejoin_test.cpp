@@ -145,7 +145,7 @@ TEST_F(RejoinTest, RewindsAfterACrash) {
     const auto report = rejoined(p1, to(p2));
     // That standby may still point here. Without a slot it cannot go on with WAL of another history.
     EXPECT_EQ(p1.ask("SELECT count(*) FROM pg_replication_slots"), "0");
-    EXPECT_EQ(find(report, "recover")->detail, "recovered from its crash") << told(report);
+    EXPECT_EQ(find(report, "recover")->detail, "crash recovery completed") << told(report);
     EXPECT_EQ(find(report, "pg_rewind")->state, StepState::done);
     expect_follows(p1, p2);
 }
@@ -161,7 +161,7 @@ TEST_F(RejoinTest, ADeadRewindIsNeverTrusted) {
     ASSERT_FALSE(only_rewind);
     EXPECT_EQ(only_rewind.error().code, ErrorCode::refused);
     const auto report = rejoined(p1, to(p2));
-    EXPECT_EQ(find(report, "pg_rewind")->detail, "an earlier pg_rewind ended half-way") << told(report);
+    EXPECT_EQ(find(report, "pg_rewind")->detail, "an earlier pg_rewind was interrupted") << told(report);
     expect_follows(p1, p2);
     EXPECT_TRUE(beside(p1).empty());
 }
@@ -210,7 +210,7 @@ TEST_F(RejoinTest, AMissingPgRewindIsKnownBeforeAnythingIsTouched) {
     const auto why = "there is no pg_rewind in " + programs;
     const auto refused = run_rejoin(p1, to(p2, Method::rewind));
     ASSERT_FALSE(refused);
-    EXPECT_EQ(refused.error().what, "no way to rejoin: pg_rewind: " + why);
+    EXPECT_EQ(refused.error().what, "no rejoin method is possible: pg_rewind: " + why);
     EXPECT_EQ(p1.ask("SELECT pg_is_in_recovery()"), "f");
     const auto report = rejoined(p1, to(p2));
     EXPECT_EQ(find(report, "pg_rewind")->state, StepState::skipped) << told(report);
@@ -256,9 +256,46 @@ TEST_F(RejoinTest, AttemptsThatFailAreCountedOnDiskAndEnd) {
     const auto refused = run_rejoin(p1, to(p2, Method::basebackup));
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().code, ErrorCode::refused);
-    EXPECT_NE(refused.error().what.find("a person has to look"), std::string::npos) << refused.error().what;
+    EXPECT_NE(refused.error().what.find("giving up"), std::string::npos) << refused.error().what;
     EXPECT_EQ(p1.ask("SELECT pg_is_in_recovery()"), "t") << "nothing was touched";
     EXPECT_TRUE(run_rejoin(p1, to(p2, Method::basebackup), true)) << "a plan may always be asked for";
+}
+
+TEST_F(RejoinTest, ACopyThatFailsTwiceAlikeIsNotRepeated) {
+    p1_alone();
+    test::shell("cd " + shell_quoted(p1.data_dir) + " && touch base/1/unreadable && chmod 0 base/1/unreadable");
+    for (int attempt = 0; attempt < 4; ++attempt) {
+        p2.told.clear();
+        const auto report = run_rejoin(p2, to(p1));
+        ASSERT_FALSE(report);
+        EXPECT_NE(report.error().what.find("unreadable"), std::string::npos) << report.error().what;
+        EXPECT_EQ(std::ranges::count(p2.told, "pg_basebackup/failed"), attempt < 2 ? 1 : 0);
+    }
+}
+
+TEST_F(RejoinTest, AFailedRebuildLeavesTheStandbyAsItWas) {
+    clone_p2();
+    test::shell("cd " + shell_quoted(p1.data_dir) + " && touch base/1/unreadable && chmod 0 base/1/unreadable");
+    EXPECT_FALSE(run_rejoin(p2, to(p1, Method::clone)));
+    expect_follows(p2, p1);
+}
+
+TEST_F(RejoinTest, ARebuildRetainsTheWalThatTheOldStandbyHasConsumed) {
+    clone_p2();
+    p1.ask("ALTER SYSTEM SET wal_keep_size = 0");
+    p1.ask("SELECT pg_reload_conf()");
+    auto site = p2.site();
+    site.progress = [&](const Step& now) {
+        if (now.name != "accept" || now.state != StepState::done) return;
+        for (const std::string row : {"10", "11", "12", "13"}) {
+            p1.ask("SELECT pg_switch_wal(); INSERT INTO t VALUES (" + row + ")");
+            p2.wait_for("SELECT max(x) FROM t", row);
+            p1.ask("CHECKPOINT");
+        }
+    };
+    const auto report = loop.wait(rejoin(site, to(p1, Method::clone)));
+    ASSERT_TRUE(report) << report.error().what;
+    expect_follows(p2, p1);
 }
 
 TEST_F(RejoinTest, ClonesInPlace) {
@@ -288,7 +325,7 @@ TEST_F(RejoinTest, GivesNothingUpForANameThatLeadsBackHere) {
     site.local.set("port", "1");
     const auto late = loop.wait(rejoin(site, request));
     ASSERT_FALSE(late);
-    EXPECT_NE(late.error().what.find("is another server, and primary"), std::string::npos) << late.error().what;
+    EXPECT_NE(late.error().what.find("is still running as a primary"), std::string::npos) << late.error().what;
     p1.start();
     EXPECT_EQ(p1.ask("SELECT count(*) FROM t"), "1");
 }

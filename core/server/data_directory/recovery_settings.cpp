@@ -1,0 +1,107 @@
+#include "server/data_directory/recovery_settings.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+
+#include "os/files.hpp"
+#include "server/data_directory/wal_archive.hpp"
+#include "server/data_directory/wal_files.hpp"
+
+namespace pgcm::server {
+namespace {
+
+std::string history_path(const ServerFiles& place, Timeline timeline) {
+    return fmt::format("{}/pg_wal/{:08X}.history", place.data_dir, timeline.value);
+}
+
+// The newest timeline of which the server has WAL, or on which its primary was seen.
+Timeline newest_known_timeline(const ServerFiles& place) {
+    const auto text = read_file(place.state_dir + "/timeline").value_or(std::nullopt).value_or("");
+    Timeline newest{static_cast<std::uint32_t>(std::strtoul(text.c_str(), nullptr, 10))};
+    if (!exists(history_path(place, newest)).value_or(false)) newest = Timeline{};
+
+    for (const auto& file : wal_files(place.data_dir).value_or(std::vector<WalFile>{}))
+        if (file.is_segment()) newest = std::max(newest, file.timeline);
+    return newest;
+}
+
+Result<std::string> choose_target_timeline(const ServerFiles& place, const std::string& restore_command,
+                                           milliseconds timeout) {
+    if (restore_command.empty()) return "latest";
+    const auto control = read_control_data(place.bin_dir, place.data_dir);
+    if (!control) return "latest";
+    const auto current = std::max(control->timeline, control->recovery_timeline).value_or(Timeline{1});
+    const auto known = std::max(current, newest_known_timeline(place));
+
+    const auto next = history_path(place, Timeline{known.value + 1});
+    if (!exists(next).value_or(false)) {
+        const auto history = read_from_archive(place, restore_command, base_name(next), timeout);
+        if (!history) return "latest";
+        // A standby asks a new primary for the history files of all timelines in between, foreign ones included.
+        if (auto written = write_file(next, *history); !written) return fail(written.error());
+    }
+    // Unlike a number, "current" stays valid in backups that are taken after a promotion.
+    return known == current ? "current" : to_string(known);
+}
+
+Result<void> remove_targets_from_auto_conf(const std::string& data_dir) {
+    const auto path = data_dir + "/postgresql.auto.conf";
+    const auto text = read_file(path);
+    if (!text) return fail(text.error());
+    const auto contents = text->value_or("");
+
+    std::vector<std::string> set;
+    for (const auto* name : recovery_targets)
+        if (!parameter_in(contents, name).value_or("").empty()) set.emplace_back(name);
+    if (set.empty()) return {};
+    return write_file(path, without_parameters(contents, set));
+}
+
+}  // namespace
+
+Result<void> clear_recovery_targets(const ServerFiles& place) {
+    if (auto removed = remove_targets_from_auto_conf(place.data_dir); !removed) return removed;
+
+    const std::string trigger = "promote_trigger_file";
+    std::vector<std::string> names{recovery_targets.begin(), recovery_targets.end()};
+    names.push_back(trigger);
+    Parameters overrides;
+    bool readable = false;
+    for (const auto& [name, value] : ask_server_binary(place, names)) {
+        readable = true;
+        if (value.empty()) continue;
+        const auto as_file = (std::filesystem::path{place.data_dir} / value).string();
+        if (name != trigger || exists(as_file).value_or(true)) overrides.emplace_back(name, "");
+    }
+
+    // PostgreSQL rejects a configuration with two targets, even if the second is empty. It may also be out of reach.
+    if (!readable)
+        for (const auto* name : recovery_targets) overrides.emplace_back(name, "");
+    return set_parameters(place.data_dir, overrides);
+}
+
+Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout) {
+    const auto standby = exists(place.data_dir + "/standby.signal");
+    if (!standby) return fail(standby.error());
+    if (!*standby) return {};
+    if (auto cleared = clear_recovery_targets(place); !cleared) return cleared;
+
+    const auto settings = configured_all(place, {"restore_command", "recovery_target_timeline"});
+    const auto target = choose_target_timeline(place, settings.at("restore_command"), timeout);
+    if (!target) return fail(target.error());
+    if (*target == settings.at("recovery_target_timeline")) return {};
+    return set_parameters(place.data_dir, {{"recovery_target_timeline", *target}});
+}
+
+Result<void> record_timeline(const ServerFiles& place, Timeline timeline, const std::string& history) {
+    const bool visible = exists(place.data_dir + "/pg_wal").value_or(false);
+    if (!visible || configured(place, "restore_command").empty()) return {};
+    if (!history.empty())
+        if (auto written = write_file(history_path(place, timeline), history); !written) return written;
+    return write_file(place.state_dir + "/timeline", to_string(timeline) + "\n");
+}
+
+}  // namespace pgcm::server

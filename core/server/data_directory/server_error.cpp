@@ -1,0 +1,39 @@
+#include "server/data_directory/server_error.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <sstream>
+#include <utility>
+
+#include "os/files.hpp"
+#include "server/data_directory/data_directory.hpp"
+
+namespace pgcm::server {
+
+std::string last_server_error(const std::string& log) {
+    std::istringstream lines{log};
+    std::string error;
+    bool after_error = false;
+    for (std::string line; std::getline(lines, line);) {
+        const auto has = [&line](const char* text) { return line.find(text) != std::string::npos; };
+        if (std::exchange(after_error, false) && has("DETAIL:")) error += " " + line.substr(line.find("DETAIL:"));
+        if (has("starting PostgreSQL") || has("redirecting log output")) error.clear();
+
+        const auto severity = std::min(line.find("FATAL:"), line.find("PANIC:"));
+        const bool about_a_client = has("the database system is") || has("terminating connection");
+        if (severity == std::string::npos || about_a_client) continue;
+        error = line.substr(severity);
+        after_error = true;
+    }
+    return error;
+}
+
+std::string error_in_collected_log(const std::string& data_dir) {
+    constexpr std::string_view plain_text = "stderr ";
+    const auto files = read_file(data_dir + "/current_logfiles").value_or(std::nullopt).value_or("");
+    if (!files.starts_with(plain_text)) return {};
+    const auto path = files.substr(0, files.find_first_of("\r\n")).substr(plain_text.size());
+    return last_server_error(log_tail((std::filesystem::path{data_dir} / path).string()));
+}
+
+}  // namespace pgcm::server

@@ -1,0 +1,22 @@
+#pragma once
+// The server's own archive_command and restore_command, run by pgcm as the server would run them. Blocks.
+#include "server/data_directory/data_directory.hpp"
+
+namespace pgcm::server {
+
+// The contents of a file in the archive. Empty: restore_command failed or timed out.
+std::optional<std::string> read_from_archive(const ServerFiles& place, const std::string& restore_command,
+                                             const std::string& name, milliseconds timeout);
+
+// The files in pg_wal that wait for the archiver, unless the running standby archives them itself. With `fork`, only
+// those that are wholly a part of the history up to there.
+Result<std::vector<std::string>> unarchived_wal(const ServerFiles& place, const std::optional<TimelineSwitch>& fork);
+
+// Archives one of them and marks it. Each of at most two commands has `timeout`.
+Result<void> archive_wal_file(const ServerFiles& place, const std::string& name, milliseconds timeout);
+Result<void> mark_archived(const ServerFiles& place, const std::vector<std::string>& names);
+
+// pg_rewind copies the source's .ready files. The source archives that WAL itself.
+Result<void> clear_copied_archive_status(const ServerFiles& place);
+
+}  // namespace pgcm::server
