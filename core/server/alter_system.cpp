@@ -5,6 +5,7 @@
 #include <boost/asio/this_coro.hpp>
 
 #include "postgres/role_settings.hpp"
+#include "server/recovery_progress.hpp"
 
 namespace pgcm::server {
 
@@ -144,15 +145,18 @@ asio::awaitable<Result<std::string>> settings_taken_back(ServerConnection& there
 
 asio::awaitable<Result<void>> restart_standby(Site& site, ServerConnection& local) {
     local.session().close();
-    const auto stopped = co_await site.server.stop(StopMode::fast, site.command_timeout);
+    const auto stopped = co_await site.server.stop(StopMode::clean, site.command_timeout);
     if (!stopped) co_return fail(stopped.error());
     const auto started = co_await site.server.start(true, site.command_timeout);
     if (!started) co_return fail(started.error());
     const auto& clock = site.server.data().clock();
-    const auto deadline = clock.now() + site.command_timeout;
+    RecoveryProgress recovery{site.server.data().directory(), clock};
+    auto deadline = clock.now() + site.command_timeout;
     for (;;) {
         auto let_in = co_await local.order("log in to", "SELECT 1");
-        if (let_in || clock.now() >= deadline) co_return let_in;
+        if (let_in) co_return let_in;
+        if (co_await recovery.advanced()) deadline = clock.now() + site.command_timeout;
+        if (clock.now() >= deadline) co_return let_in;
         co_await pause_for(look_interval);
     }
 }

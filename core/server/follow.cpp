@@ -5,6 +5,8 @@
 
 #include "server/alter_system.hpp"
 #include "server/operation_runner.hpp"
+#include "server/rejoin/leftover_wal.hpp"
+#include "server/rejoin/target_timeline.hpp"
 #include "server/upstream.hpp"
 
 namespace pgcm::server {
@@ -31,6 +33,7 @@ class Follow {
     asio::awaitable<Result<OperationReport>> run() {
         using namespace asio::experimental::awaitable_operators;
         auto done = co_await check();
+        if (done) done = co_await retarget_timeline(site_, runner_, local_, primary_);
         if (done) done = co_await read_settings();
         if (!done) co_return fail(done.error());
         // Each takes some logins, and until all are over nothing streams.
@@ -52,6 +55,7 @@ class Follow {
         if (done && !request_.peer_slots.empty())
             done = co_await runner_.attempt("drop_slots", "drop the slots of other standbys",
                                             [this] { return drop_idle_slots(local_, request_.peer_slots); });
+        if (done && !request_.of_candidate) done = co_await archive_leftover_wal(site_, runner_);
         co_return co_await runner_.finish(std::move(done));
     }
 

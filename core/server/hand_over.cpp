@@ -4,6 +4,7 @@
 
 #include "model/view.hpp"
 #include "server/operation_runner.hpp"
+#include "server/rejoin/leftover_wal.hpp"
 #include "server/upstream.hpp"
 
 namespace pgcm::server {
@@ -29,6 +30,7 @@ class HandOver {
         if (done && upstream_)
             done = co_await runner_.attempt("return", "make the local server a standby of " + request_.to.str(),
                                             [this] { return come_back(); });
+        if (done) done = co_await archive_leftover_wal(site_, runner_);
         if (!done) {
             auto& code = done.error().code;
             // Before the permission it is certain that the target is no primary.
@@ -78,7 +80,7 @@ class HandOver {
             co_return fail(ErrorCode::refused, "it has become too late for this switchover");
         local_.session().close();
         stop_began_ = site_.server.data().clock().now();
-        co_return with_detail(co_await site_.server.stop(StopMode::fast, request_.patience * 3 / 2),
+        co_return with_detail(co_await site_.server.stop(StopMode::clean, request_.patience * 3 / 2),
                               "no process of it is left");
     }
 
