@@ -1,0 +1,150 @@
+#!/usr/bin/python3
+"""Standbys start despite what restores, reboots and power losses leave behind, and are not cloned in vain."""
+import os
+import shutil
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from archiving_cluster import ArchivingCluster, alter_system, append
+from held_programs import HeldPrograms
+from scenario import Scenario, main
+from waiting import until
+
+LONG_AGO = "2020-01-01 00:00:00+00"
+
+
+class RecoveryTargets(Scenario):
+    def make_cluster(self):
+        return ArchivingCluster(2, recovery_target_time=LONG_AGO, recovery_target_action="promote")
+
+    def assert_replays(self, standby, primary):
+        self.assertIs(self.cluster.replicating(), primary)
+        primary.sql("INSERT INTO filler VALUES (1)", 30)
+        count = "SELECT count(*) FROM filler"
+        until("the row arrives", lambda: standby.value(count) == primary.value(count))
+        self.assertEqual(standby.role(), "standby")
+
+    def test_join_switchover_and_restart(self):
+        first, second = self.cluster
+        self.assert_replays(second, first)
+        self.assertNotIn("recovery_target_time ", (second.data / "postgresql.auto.conf").read_text())
+
+        (first.data / "restore.conf").write_text(f"recovery_target_time = '{LONG_AGO}'\n")
+        append(first.data / "postgresql.conf", "include 'restore.conf'\n")
+        self.cluster.pgcm(first, "switchover", "--to", second.name, "--yes").expect(0)
+        self.assert_replays(first, second)
+
+        self.cluster.lose_host(first)
+        (first.data / "restore.conf").write_text("recovery_target = immediate\nrecovery_target_action = promote\n")
+        if self.cluster.version < 16:
+            append(first.data / "restore.conf", "promote_trigger_file = 'restore.conf'\n")
+        self.cluster.start_agents(first)
+        self.assert_replays(first, second)
+        self.assertEqual(second.timeline(), 2)
+
+
+class AfterBoot(Scenario):
+    """On the playground, so that tests/live/matrix can run it on versions that have stats_temp_directory."""
+    options = {"nodes": 2, "sync": False}
+
+    def setUp(self):
+        super().setUp()
+        self.primary = self.cluster.settle()
+        self.standby = next(node for node in self.cluster if node is not self.primary)
+        paths = self.standby.data / "postmaster.pid", Path(self.standby.socket, f".s.PGSQL.{self.standby.port}.lock")
+        self.lock_files = {path: path.read_text() for path in paths}
+        self.cluster.end_agents(self.standby)
+        self.cluster.stop_server(self.standby)
+
+    def assert_starts(self):
+        self.cluster.start_agents(self.standby)
+        self.assertIs(self.cluster.healthy(), self.primary)
+        self.assertEqual(self.standby.log().count('action="start" step="begins"'), 1, self.standby.log())
+
+    def leave_lock_files(self, change):
+        for path, text in self.lock_files.items():
+            path.write_text(change(text))
+            shutil.chown(path, self.cluster.owner)
+
+    def test_empty_lock_files(self):
+        self.leave_lock_files(lambda text: "")
+        self.assert_starts()
+
+    def test_zeroed_lock_files(self):
+        self.leave_lock_files(lambda text: "\0" * len(text))
+        self.assert_starts()
+
+    def test_lock_files_name_another_program(self):
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE, user=self.cluster.owner) as other:
+            self.leave_lock_files(lambda text: str(other.pid) + text.lstrip("0123456789"))
+            self.assert_starts()
+            self.assertIsNone(other.poll())
+
+    def test_lock_files_name_another_server(self):
+        self.leave_lock_files(lambda text: str(self.primary.postmaster()) + text.lstrip("0123456789"))
+        self.assert_starts()
+
+    def test_runtime_directories_are_gone(self):
+        run = self.standby.dir / "run"
+        settings = f"""unix_socket_directories = '{self.standby.socket}, "{run}/a, b"'\n"""
+        if self.cluster.version < 15:
+            settings += f"stats_temp_directory = '{run}/main.pg_stat_tmp'\n"
+        append(self.standby.data / "postgresql.auto.conf", settings)
+        self.assert_starts()
+        self.assertTrue((run / "a, b" / f".s.PGSQL.{self.standby.port}").exists())
+
+
+class Clones(Scenario):
+    def make_cluster(self):
+        cluster = ArchivingCluster(2)
+        cluster.programs = HeldPrograms(cluster)
+        cluster.end_agents(cluster["p2"])
+        cluster.configure({"postgres.bin_dir": cluster.programs.toml}, [cluster["p2"]])
+        cluster.start_agents(cluster["p2"])
+        return cluster
+
+    def setUp(self):
+        super().setUp()
+        self.primary, self.standby = self.cluster.replicating(), self.cluster["p2"]
+        until("the standby's agent runs", lambda: " reason: " in self.standby.log())
+
+    def test_rebuild_keeps_the_standby_running(self):
+        postmaster, directory = self.standby.postmaster(), os.stat(self.standby.data).st_ino
+        self.cluster.programs.hold("pg_basebackup", "after")
+        with ThreadPoolExecutor() as background:
+            command = background.submit(self.cluster.pgcm, self.primary, "rebuild", "--yes", "p2")
+            try:
+                self.cluster.programs.wait_held("pg_basebackup", "after")
+                self.assertEqual(self.standby.postmaster(), postmaster)
+                self.assertEqual(self.cluster.streaming(self.primary), ["p2"])
+            finally:
+                self.cluster.programs.release()
+            command.result().expect(0)
+        self.cluster.replicating()
+        self.assertNotEqual(os.stat(self.standby.data).st_ino, directory)
+        until("no slot is left",
+              lambda: self.primary.sql("SELECT slot_name FROM pg_replication_slots") == [("pgcm_p2",)])
+
+    def test_clone_that_does_not_start_is_not_repeated(self):
+        restore_command = self.standby.value("SHOW restore_command")
+        alter_system(self.standby, logging_collector="on")
+        self.cluster.lose_host(self.standby)
+        append(self.standby.data / "postgresql.auto.conf", "restore_command = 'no-such-program'\n")
+        self.cluster.start_agents(self.standby)
+
+        def failures():
+            return [line for line in self.standby.log().splitlines() if 'action="rejoin" hint=' in line]
+        until("a failed clone", failures)
+        self.assertIn("FATAL: could not restore file", failures()[0])
+        (self.standby.data / "first clone").touch()
+        until("two more attempts", lambda: len(failures()) >= 3)
+        self.assertIn("FATAL: could not restore file", failures()[2])
+
+        append(self.standby.data / "postgresql.auto.conf", f"restore_command = '{restore_command}'\n")
+        self.cluster.replicating()
+        self.assertTrue((self.standby.data / "first clone").exists())
+
+
+if __name__ == "__main__":
+    main()
