@@ -90,7 +90,9 @@ void WINAPI service_main(DWORD /*count*/, char** /*words*/) {
     tell(SERVICE_START_PENDING);
     running->log = ::RegisterEventSourceA(nullptr, running->name.c_str());
     running->code = running->work();
-    tell(SERVICE_STOPPED, static_cast<DWORD>(running->code));
+    // The agent of a removed node must not be restarted, so its exit is not reported as a failure.
+    constexpr int exit_refused = 5;
+    tell(SERVICE_STOPPED, running->code == exit_refused ? 0 : static_cast<DWORD>(running->code));
 }
 
 }  // namespace
@@ -114,6 +116,9 @@ Result<void> install_service(const std::string& name, const std::vector<std::str
     failures.cActions = 3;
     failures.lpsaActions = again;
     ::ChangeServiceConfig2A(service.get(), SERVICE_CONFIG_FAILURE_ACTIONS, &failures);
+    // Without this flag, Windows restarts the service after a crash, but not after an exit with an error.
+    SERVICE_FAILURE_ACTIONS_FLAG after_errors{TRUE};
+    ::ChangeServiceConfig2A(service.get(), SERVICE_CONFIG_FAILURE_ACTIONS_FLAG, &after_errors);
     SERVICE_PRESHUTDOWN_INFO preshutdown{static_cast<DWORD>(host_shutdown_timeout.count())};
     ::ChangeServiceConfig2A(service.get(), SERVICE_CONFIG_PRESHUTDOWN_INFO, &preshutdown);
     const auto key = R"(SYSTEM\CurrentControlSet\Services\EventLog\Application\)" + name;
