@@ -40,7 +40,8 @@ Failure failed_login(PGconn* connection) {
     const std::string whole = trimmed(PQerrorMessage(connection));
     auto [sqlstate, message] = split_sqlstate(whole);
     if (!sqlstate.empty()) return {Reach::rejecting, sqlstate, message};
-    if (mentions(whole, {"No route to host", "Network is unreachable", "Host is down", "timed out"}))
+    if (mentions(whole, {"No route to host", "Network is unreachable", "Host is down", "timed out",
+                         "Cannot assign requested address", "Address family not supported"}))
         return {Reach::silent, {}, message};
     if (mentions(whole, {"could not translate host name"})) return {Reach::unresolved, {}, message};
     if (mentions(whole, {"Connection refused", "No such file or directory", "closed the connection", "reset by peer"}))

@@ -1,5 +1,6 @@
 #include "postgres/resolver.hpp"
 
+#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
@@ -30,23 +31,28 @@ struct Resolver::Lookup {
         finished.expires_at(asio::steady_timer::time_point::max());
     }
     asio::steady_timer finished;  // cancelled when the answer is there
-    std::optional<Result<std::string>> answer;
+    std::optional<Result<Addresses>> answer;
 };
 
 namespace {
 
-Result<std::string> look_up(const std::string& host) {
+Result<Resolver::Addresses> look_up(const std::string& host) {
     addrinfo hints{};
     hints.ai_socktype = SOCK_STREAM;
     hints.ai_family = AF_UNSPEC;
     addrinfo* list = nullptr;
     if (const int code = ::getaddrinfo(host.c_str(), nullptr, &hints, &list); code != 0)
         return fail(::gai_strerror(code));
-    char text[NI_MAXHOST] = {};
-    const int named = ::getnameinfo(list->ai_addr, list->ai_addrlen, text, sizeof text, nullptr, 0, NI_NUMERICHOST);
+    Resolver::Addresses addresses;
+    for (const auto* entry = list; entry != nullptr; entry = entry->ai_next) {
+        char text[NI_MAXHOST] = {};
+        const int code =
+            ::getnameinfo(entry->ai_addr, entry->ai_addrlen, text, sizeof text, nullptr, 0, NI_NUMERICHOST);
+        if (code == 0 && std::ranges::count(addresses, std::string{text}) == 0) addresses.emplace_back(text);
+    }
     ::freeaddrinfo(list);
-    if (named != 0) return fail(::gai_strerror(named));
-    return text;
+    if (addresses.empty()) return fail("the name has no usable address");
+    return addresses;
 }
 
 bool needs_no_lookup(const std::string& host) {
@@ -83,7 +89,13 @@ std::shared_ptr<Resolver::Lookup> Resolver::start(const std::string& host, const
 }
 
 asio::awaitable<Result<std::string>> Resolver::resolve(std::string host, milliseconds timeout) {
-    if (needs_no_lookup(host)) co_return host;
+    const auto addresses = co_await resolve_all(std::move(host), timeout);
+    if (!addresses) co_return fail(addresses.error());
+    co_return addresses->front();
+}
+
+asio::awaitable<Result<Resolver::Addresses>> Resolver::resolve_all(std::string host, milliseconds timeout) {
+    if (needs_no_lookup(host)) co_return Addresses(1, host);
     const auto executor = co_await asio::this_coro::executor;
 
     auto& slot = pending_[host];
@@ -106,9 +118,14 @@ asio::awaitable<Result<std::string>> Resolver::resolve(std::string host, millise
     if (lookup->answer) {
         // Another caller may have begun the next one.
         if (const auto at = pending_.find(host); at != pending_.end() && at->second == lookup) pending_.erase(at);
-        if (*lookup->answer) co_return last_good_[host] = **lookup->answer;
+        if (*lookup->answer) last_good_[host] = **lookup->answer;
     }
-    if (const auto known = last_good_.find(host); known != last_good_.end()) co_return known->second;
+    if (const auto known = last_good_.find(host); known != last_good_.end()) {
+        auto& addresses = known->second;
+        const auto preferred = std::ranges::find(addresses, preferred_[host]);
+        if (preferred != addresses.end()) std::iter_swap(addresses.begin(), preferred);
+        co_return addresses;
+    }
     co_return fail(ErrorCode::failed,
                    "could not look up the host name \"" + host +
                        "\": " + (lookup->answer ? lookup->answer->error().what : "no answer from the name service"));

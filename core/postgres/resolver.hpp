@@ -5,6 +5,7 @@
 #include <boost/asio/awaitable.hpp>
 #include <map>
 #include <memory>
+#include <vector>
 
 #include "model/error.hpp"
 #include "model/time.hpp"
@@ -13,15 +14,21 @@ namespace pgcm::postgres {
 
 class Resolver {
   public:
+    using Addresses = std::vector<std::string>;
+
     Resolver();
     ~Resolver();
     Resolver(const Resolver&) = delete;
     Resolver& operator=(const Resolver&) = delete;
 
     // A literal address or a socket directory comes back as it is, at once. On failure or in silence the last good
-    // address of that name is used, where there is one; then silence is waited for no longer than a quarter of the
+    // addresses of that name are used, if there are any; then silence is waited for no longer than a quarter of the
     // timeout, so that the rest is left for whoever is at that address. Error: the system's words.
+    boost::asio::awaitable<Result<Addresses>> resolve_all(std::string host, milliseconds timeout);
+    // The first of these addresses.
     boost::asio::awaitable<Result<std::string>> resolve(std::string host, milliseconds timeout);
+    // A server has answered at this address. It comes first from now on, as long as the name resolves to it.
+    void prefer(const std::string& host, std::string address) { preferred_[host] = std::move(address); }
 
   private:
     struct Lookup;
@@ -29,7 +36,8 @@ class Resolver {
     std::shared_ptr<Lookup> start(const std::string& host, const boost::asio::any_io_executor& executor);
 
     std::shared_ptr<Lifetime> lifetime_;
-    std::map<std::string, std::string> last_good_;
+    std::map<std::string, Addresses> last_good_;
+    std::map<std::string, std::string> preferred_;
     std::map<std::string, std::shared_ptr<Lookup>> pending_;  // at most one thread a name
 };
 

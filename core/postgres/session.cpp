@@ -9,7 +9,6 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include "postgres/session_line.hpp"
-#include "postgres/session_setup.hpp"
 
 namespace pgcm::postgres {
 
@@ -29,34 +28,6 @@ Table to_table(const PGresult* result) {
         }
     }
     return table;
-}
-
-// Set in the environment or its service; libpq's own "prefer" is nobody's wish.
-bool encryption_by_gss_is_asked_for() {
-    const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options{PQconndefaults(), &PQconninfoFree};
-    if (!options) return true;  // libpq will say what is wrong with them
-    for (const auto* option = options.get(); option->keyword != nullptr; ++option)
-        if (option->keyword == std::string_view{"gssencmode"})
-            return option->val != nullptr && option->val != std::string_view{"prefer"};
-    return true;  // a libpq that does not know the word
-}
-
-void add_defaults(Conninfo& conninfo, milliseconds timeout) {
-    // Looking for credentials that are not there takes as long as all else before the password.
-    static const bool gss = encryption_by_gss_is_asked_for();
-    if (!gss && !conninfo.get("service")) conninfo.set_default("gssencmode", "disable");
-    conninfo.set_default("client_encoding", "UTF8");
-    // Half-open connections live for days otherwise (FACTS.md 12).
-    conninfo.set_default("keepalives_idle", "5").set_default("keepalives_interval", "2");
-    conninfo.set_default("keepalives_count", "3");
-    conninfo.set_default("tcp_user_timeout", std::to_string(std::max<std::int64_t>(timeout.count(), 1000)));
-    conninfo.set_default("fallback_application_name", "pgcm");
-}
-
-// A physical replication session takes replication commands only.
-bool takes_sql(const Conninfo& conninfo) {
-    const auto replication = conninfo.get("replication").value_or("");
-    return replication.empty() || replication == "database";
 }
 
 Resends resends_on(const PGconn* connection) {
@@ -115,112 +86,10 @@ asio::awaitable<Session::Wait> Session::wait(asio::socket_base::wait_type what) 
     co_return line_->expired || error ? Wait::expired : Wait::ready;
 }
 
-asio::awaitable<Answer<Conninfo>> Session::resolved(Conninfo conninfo, milliseconds timeout) {
-    if (conninfo.get("hostaddr") || !conninfo.get("host")) co_return conninfo;
-    std::string addresses;
-    std::string hosts;
-    std::string ports;
-    Failure last{Reach::unresolved, {}, {}};
-    const bool one_port = conninfo.get("port").value_or("").find(',') == std::string::npos;
-    for (const auto& [host, port] : conninfo.addresses()) {
-        const auto address = co_await resolver_.resolve(host, timeout);
-        if (!address) {
-            last.message = address.error().what;
-            continue;
-        }
-        const bool is_socket = host.empty() || host.front() == '/' || host.front() == '@';
-        hosts += (hosts.empty() ? "" : ",") + host;
-        addresses += std::string(ports.empty() ? "" : ",") + (is_socket ? "" : *address);
-        ports += (ports.empty() ? "" : ",") + std::to_string(port);
-    }
-    if (ports.empty()) co_return tl::unexpected(last);
-    conninfo.set("host", hosts);
-    if (addresses.find_first_not_of(',') != std::string::npos) conninfo.set("hostaddr", addresses);
-    if (!one_port || conninfo.get("port")) conninfo.set("port", ports);
-    co_return conninfo;
-}
-
-asio::awaitable<Answer<void>> Session::handshake() {
-    PGconn* const connection = connection_.get();
-    for (; handshake_ != PGRES_POLLING_OK; handshake_ = PQconnectPoll(connection)) {
-        if (handshake_ == PGRES_POLLING_FAILED) co_return tl::unexpected(failed_login(connection));
-        const bool connecting = PQstatus(connection) == CONNECTION_STARTED;
-        if (!adopt_socket()) co_return tl::unexpected(Failure{Reach::unknown, {}, "could not watch the socket"});
-        using Socket = asio::socket_base;
-        const auto waited = co_await wait(handshake_ == PGRES_POLLING_READING ? Socket::wait_read : Socket::wait_write);
-        if (waited == Wait::expired)
-            co_return tl::unexpected(connecting
-                                         ? Failure{Reach::silent, {}, "no answer to the connection attempt"}
-                                         : Failure{Reach::stalled, {}, "connected, but the server does not answer"});
-    }
-    if (!adopt_socket() || PQsetnonblocking(connection, 1) != 0)
-        co_return tl::unexpected(Failure{Reach::unknown, {}, "could not watch the socket"});
-    co_return Answer<void>{};
-}
-
 // Not for ever: the host may have died since, and another may have its address.
 bool Session::waits_on(const Failure& failure, Delay delay) {
     constexpr int patience = 8;
     return delay == Delay::waits && failure.reach == Reach::stalled && ++delays_ < patience;
-}
-
-asio::awaitable<Answer<void>> Session::connect(Conninfo conninfo, milliseconds timeout, Delay delay) {
-    const bool goes_on = logs_in_to_ && logs_in_to_->pairs() == conninfo.pairs();
-    if (!goes_on) close();
-    const Line::Armed armed(line_, timeout);
-    Answer<void> done;
-    if (!goes_on) {
-        Conninfo target = conninfo;
-        done = co_await start(std::move(target), timeout);
-    }
-    if (done) done = co_await handshake();
-    if (done && takes_sql(conninfo)) done = co_await meet_server();
-    if (done) {
-        logs_in_to_.reset();
-        delays_ = 0;
-    } else if (connection_ && waits_on(done.error(), delay)) {
-        logs_in_to_ = std::move(conninfo);
-    } else {
-        close();
-    }
-    co_return done;
-}
-
-asio::awaitable<Answer<void>> Session::start(Conninfo conninfo, milliseconds timeout) {
-    auto target = co_await resolved(std::move(conninfo), timeout);
-    if (!target) co_return tl::unexpected(target.error());
-    add_defaults(*target, timeout);
-
-    std::vector<const char*> keywords;
-    std::vector<const char*> values;
-    for (const auto& [keyword, value] : target->pairs()) {
-        keywords.push_back(keyword.c_str());
-        values.push_back(value.c_str());
-    }
-    keywords.push_back(nullptr);
-    values.push_back(nullptr);
-    connection_.reset(PQconnectStartParams(keywords.data(), values.data(), 0));
-    if (!connection_) co_return tl::unexpected(Failure{Reach::unknown, {}, "out of memory"});
-    handshake_ = PGRES_POLLING_WRITING;
-    PQsetErrorVerbosity(connection_.get(), PQERRORS_VERBOSE);
-    PQsetNoticeProcessor(
-        connection_.get(), [](void*, const char*) {}, nullptr);
-    if (PQstatus(connection_.get()) == CONNECTION_BAD) co_return tl::unexpected(failed_login(connection_.get()));
-    co_return Answer<void>{};
-}
-
-// A pooler tells a process of its own invention, for it cannot know yet which of the server's will answer.
-asio::awaitable<Answer<void>> Session::meet_server() {
-    const int told = PQbackendPID(connection_.get());
-    std::string setup{session_setup};
-    const auto tables = co_await run(std::move(setup));
-    if (!tables) co_return tl::unexpected(tables.error());
-    if (!tables->empty() && tables->back().single() == std::to_string(told)) co_return Answer<void>{};
-    co_return tl::unexpected(
-        Failure{Reach::rejecting,
-                {},
-                "a connection pooler such as PgBouncer answers in front of this server, and pgcm's "
-                "locks would be lost in it: give the address of the server itself"});
 }
 
 asio::awaitable<Answer<void>> Session::send(const std::string& sql) {

@@ -34,10 +34,10 @@ class Session {
     Session(const Session&) = delete;
     Session& operator=(const Session&) = delete;
 
-    // Opens the connection; host names are looked up by the Resolver. Adds keepalives, tcp_user_timeout and
-    // client_encoding where the conninfo does not set them, and gssencmode=disable where nobody asks for another: not
-    // the conninfo, a service or the environment. The search_path is empty from the first statement on: a name without
-    // a schema is pg_catalog's. On failure the session is closed.
+    // Opens the connection. All addresses of all hosts are tried in order, and share the timeout. Adds keepalives,
+    // tcp_user_timeout and client_encoding where the conninfo does not set them, and gssencmode=disable unless the
+    // conninfo, a service or the environment sets it. Then runs session_setup.hpp, which among other things clears
+    // search_path. On failure the session is closed.
     // A connection pooler in front of the server is refused (`rejecting`): what a session sets and locks may be lost
     // with its next statement, or be another client's.
     // With Delay::waits a login that the server has not answered yet goes on in the next call for the same conninfo.
@@ -81,15 +81,15 @@ class Session {
     using Connection = std::unique_ptr<pg_conn, void (*)(pg_conn*)>;
     enum class Wait { ready, expired };
 
-    asio::awaitable<Answer<Conninfo>> resolved(Conninfo conninfo, milliseconds timeout);
     asio::awaitable<Wait> wait(asio::socket_base::wait_type what);
-    asio::awaitable<Answer<void>> start(Conninfo conninfo, milliseconds timeout);
+    asio::awaitable<Answer<void>> try_addresses(Conninfo conninfo, milliseconds timeout);
+    asio::awaitable<Answer<void>> try_address(std::string conninfo, milliseconds tcp_timeout, milliseconds timeout);
     asio::awaitable<Answer<void>> handshake();
     asio::awaitable<Answer<void>> send(const std::string& sql);
     asio::awaitable<Answer<std::shared_ptr<pg_result>>> next_result();  // null: that was the last one
     bool waits_on(const Failure& failure, Delay delay);
     asio::awaitable<Answer<std::vector<Table>>> run(std::string sql);  // under the deadline that its caller has armed
-    asio::awaitable<Answer<void>> meet_server();
+    asio::awaitable<Answer<void>> meet_server(bool replication);
     bool adopt_socket();
     bool take_notifications();
 

@@ -1,5 +1,5 @@
 #pragma once
-// A session's socket and the deadline of what it waits for; private to session.cpp and read_wal.cpp.
+// A session's socket and the deadline of what it waits for; private to the files that implement Session.
 #include <boost/asio/steady_timer.hpp>
 
 #include "os/sockets.hpp"

@@ -1,14 +1,30 @@
 #pragma once
-// The first statement of every SQL session that pgcm opens, through libpq or through psql.
+// The first statements of every SQL session that pgcm opens. They override each setting of the server, the database or
+// the role that could make a statement of pgcm fail or change its result.
 #include <string_view>
 
 namespace pgcm::postgres {
 
-// Clears search_path. Otherwise any role that may create objects in schema public could add a function or operator
-// that matches one of our calls better than the built-in one, and it would run with our privileges (CVE-2018-1058).
-// It is one statement because replication sessions accepted no more before 14.2, 13.6 and 12.10. It returns one row,
-// which starts with the backend's pid.
+// SET is used instead of startup options because it leaves the site's value visible in pg_settings.reset_val. The last
+// statement returns the backend's pid.
 inline constexpr std::string_view session_setup =
-    "SELECT pg_catalog.pg_backend_pid(), pg_catalog.set_config('search_path', '', false)";
+    // Deadlines are enforced by the client (FACTS.md 9).
+    "SET statement_timeout = 0; SET lock_timeout = 0; SET idle_in_transaction_session_timeout = 0;"
+    // A hot standby rejects serializable transactions. The second SET is for the transaction that has already begun.
+    "SET default_transaction_isolation = 'read committed'; SET transaction_isolation = 'read committed';"
+    // Otherwise any role that may create objects in schema public could add a function or operator that matches one of
+    // our calls better than the built-in one, and it would run with our privileges (CVE-2018-1058).
+    "SET search_path = '';"
+    // Agents recognize each other's sessions by the login role. Some errors are expected and handled.
+    "SET role = none; SET exit_on_error = off;"
+    // A probe must not wait for the JIT compiler, a parallel worker or a temporary file.
+    "SET jit = off; SET max_parallel_workers_per_gather = 0; SET work_mem = '32MB';"
+    // Syntax and output formats.
+    "SET standard_conforming_strings = on; SET array_nulls = on; SET transform_null_equals = off;"
+    "SET quote_all_identifiers = off; SET bytea_output = hex; SET extra_float_digits = 1;"
+    "SET DateStyle = 'ISO, MDY'; SET IntervalStyle = postgres; SET TimeZone = 'GMT';"
+    // The server ends the sessions of a dead host and releases their locks (FACTS.md 12).
+    "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5;"
+    "SELECT pg_catalog.pg_backend_pid()";
 
 }  // namespace pgcm::postgres

@@ -12,6 +12,8 @@
 
 #include "os/linux/spawn.hpp"
 
+#include "os/ignored_variables.hpp"
+
 namespace pgcm {
 namespace {
 
@@ -33,6 +35,8 @@ std::string unescaped(const std::string& text) {
 
 void prepare_process() {
     std::signal(SIGPIPE, SIG_IGN);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): there is no other thread yet
+    for (const char* name : ignored_libpq_variables) ::unsetenv(name);
 }
 
 std::optional<std::string> environment(const char* name) {

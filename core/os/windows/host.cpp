@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "os/ignored_variables.hpp"
 #include "system.hpp"
 
 #include <iphlpapi.h>
@@ -14,6 +15,7 @@
 namespace pgcm {
 
 void prepare_process() {
+    for (const char* name : ignored_libpq_variables) ::_putenv_s(name, "");  // an empty value removes it
     ::SetConsoleOutputCP(CP_UTF8);
     for (auto* stream : {stdin, stdout, stderr}) ::_setmode(::_fileno(stream), _O_BINARY);
     for (const auto stream : {STD_OUTPUT_HANDLE, STD_ERROR_HANDLE}) {

@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <iterator>
+#include <sstream>
 #include <string_view>
 #include <thread>
 
@@ -79,5 +80,10 @@ extern "C" int getaddrinfo(const char* node, const char* service, const addrinfo
     static const auto real = reinterpret_cast<decltype(&::getaddrinfo)>(::dlsym(RTLD_NEXT, "getaddrinfo"));
     if (node == nullptr || !std::string_view{node}.ends_with(".test")) return real(node, service, hints, found);
     const auto address = pgcm::postgres::test::present->look_up(node);
-    return address.empty() ? EAI_AGAIN : real(address.c_str(), service, hints, found);
+    std::istringstream addresses{address};
+    for (std::string one; addresses >> one;) {
+        if (const int code = real(one.c_str(), service, hints, found); code != 0) return code;
+        while (*found != nullptr) found = &(*found)->ai_next;
+    }
+    return address.empty() ? EAI_AGAIN : 0;
 }

@@ -16,6 +16,7 @@ class NameService {
     NameService(const NameService&) = delete;
     NameService& operator=(const NameService&) = delete;
 
+    // Several addresses are separated by spaces.
     void answer(const std::string& host, const std::string& address);
     void err(const std::string& host);
     void fall_silent(const std::string& host);

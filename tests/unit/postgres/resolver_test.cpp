@@ -47,6 +47,15 @@ TEST_F(ResolverTest, WhatIsNoNameComesBackAsItIs) {
         EXPECT_EQ(resolve(address), address);
 }
 
+TEST_F(ResolverTest, ThePreferredAddressComesFirstWhileTheNameHasIt) {
+    names_.answer(host, "fd00::1 10.0.0.1");
+    EXPECT_EQ(resolve(host), "fd00::1");
+    resolver_.prefer(host, "10.0.0.1");
+    EXPECT_EQ(resolve(host), "10.0.0.1");
+    names_.answer(host, "fd00::1 10.0.0.2");
+    EXPECT_EQ(resolve(host), "fd00::1");
+}
+
 TEST_F(ResolverTest, ANameIsLookedUpEachTime) {
     names_.answer(host, "10.0.0.1");
     EXPECT_EQ(resolve(host), "10.0.0.1");

@@ -119,6 +119,33 @@ TEST_F(SessionTest, NoSuchName) {
     EXPECT_NE(answer.error().message.find("does-not-exist.invalid"), std::string::npos);
 }
 
+TEST_F(SessionTest, TriesEveryAddressOfAName) {
+    test::NameService names;
+    names.answer("p1.test", "::1 127.0.0.2 127.0.0.1 127.0.0.3");
+    const auto port = listen();
+    answer_with(too_many_clients());
+    const auto answer = connect("host=p1.test user=u sslmode=disable port=" + std::to_string(port), 10s);
+    ASSERT_FALSE(answer);
+    EXPECT_EQ(answer.error().sqlstate, "53300") << answer.error().message;
+}
+
+TEST_F(SessionTest, AnAddressThatDropsPacketsLeavesTimeForTheNext) {
+    test::NameService names;
+    names.answer("p1.test", "127.0.0.2 127.0.0.1");
+    const auto port = listen();
+    answer_with(too_many_clients());
+    // Linux drops connection attempts while the backlog is full.
+    const tcp::endpoint first{asio::ip::make_address("127.0.0.2"), port};
+    tcp::acceptor full{io_, first};
+    full.listen(0);
+    tcp::socket queued{io_};
+    queued.connect(first);
+
+    const auto conninfo = "host=p1.test user=u sslmode=disable port=" + std::to_string(port);
+    EXPECT_EQ(connect(conninfo, 2s).error().sqlstate, "53300");
+    EXPECT_EQ(connect(conninfo).error().reach, Reach::silent) << "the second one refuses now, which proves nothing";
+}
+
 // It must leave time to speak with whoever is at the last good address.
 TEST_F(SessionTest, ASilentNameServiceCutsOffNobodyWhoseAddressIsKnown) {
     test::NameService names;
