@@ -3,6 +3,8 @@
 
 #include "server/alter_system.hpp"
 #include "server/operation_runner.hpp"
+#include "server/replay_progress.hpp"
+#include "server/slow_archive.hpp"
 #include "server/upstream.hpp"
 
 namespace pgcm::server {
@@ -59,13 +61,21 @@ class Reading {
 // after the signal is one that it started with the new setting, and there is never more than one. Where it has still
 // WAL to replay, it does not look after the walreceiver, which goes on acknowledging: then that one is ended as the
 // startup process would do it.
-Done prove_end(Site& site) {
+Done prove_end(Site& site, bool& archive_checked) {
     const auto& clock = site.server.data().clock();
-    const auto deadline = clock.now() + site.command_timeout;
+    const auto check_archive_at = clock.now() + 1s;
     Reading reading;
     int first = 0;  // walreceiver since the signal
     ServerConnection local{co_await asio::this_coro::executor, site};
-    while (clock.now() < deadline) {
+    ReplayProgress progress{site, local, site.command_timeout};
+    while (!progress.stalled()) {
+        // With a slow restore_command the startup process never waits between two attempts.
+        if (!archive_checked && clock.now() >= check_archive_at) {
+            archive_checked = true;
+            if (const auto bypassed = co_await bypass_slow_archive(site, local); !bypassed)
+                co_return fail(bypassed.error());
+        }
+        co_await progress.update();
         const auto startup = co_await look_at_startup(local);
         if (!startup) co_return fail(startup.error());
         // A process that has the new setting from its beginning was forked after the postmaster had signalled the
@@ -113,7 +123,10 @@ Detail end_stream(Site& site, ServerConnection& local) {
     conninfo.set("host", no_host).set("hostaddr", "").set("port", "");
     const Parameters changed{{"primary_conninfo", conninfo.str()}};
     auto done = co_await alter_and_reload(local.session(), changed, site.command_timeout);
-    if (done) done = co_await prove_end(site);
+    bool archive_checked = false;
+    if (done) done = co_await prove_end(site, archive_checked);
+    // After a failure here, the next promote or follow resumes it.
+    if (archive_checked) (void)co_await resume_archive(site, local);
     co_return with_detail(done, before);
 }
 

@@ -7,6 +7,8 @@
 #include "server/operation_runner.hpp"
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/target_timeline.hpp"
+#include "server/replay_progress.hpp"
+#include "server/slow_archive.hpp"
 #include "server/upstream.hpp"
 
 namespace pgcm::server {
@@ -42,13 +44,20 @@ class Follow {
         const auto both = co_await (std::move(chosen) && std::move(compared));
         done = std::get<0>(both);
         if (done && right_ && !request_.slot.empty()) done = co_await check_slot();
-        if (done) done = std::get<1>(both);
+        // A standby that catches up from the archive ends at a segment that the primary may have removed. It keeps its
+        // upstream, so the comparison is not needed.
+        const auto& same_history = std::get<1>(both);
+        const bool diverged = !same_history && same_history.error().code == ErrorCode::parted;
+        if (done && (diverged || !only_slot_is_lost_)) done = same_history;
         if (!done) co_return fail(done.error());
 
         if (!request_.slot.empty())
             done = co_await runner_.step("slot", "have the slot " + request_.slot,
                                          [this] { return provide_slot(primary_, request_.slot); });
         if (done) done = co_await point();
+        if (done && is_suspended_restore_command(settings_["restore_command"]))
+            done = co_await runner_.attempt("resume_archive", "resume restore_command",
+                                            [this] { return resume_when_streaming(); });
         if (done && request_.former && !request_.slot.empty())
             done = co_await runner_.attempt("drop_own_slot", "drop its slot where it streamed from before",
                                             [this] { return drop_former_slot(); });
@@ -105,7 +114,7 @@ class Follow {
         const auto rows = co_await local_.get("read the settings of",
                                               "SELECT name, setting FROM pg_catalog.pg_settings WHERE name IN"
                                               " ('primary_conninfo', 'primary_slot_name',"
-                                              " 'wal_retrieve_retry_interval')");
+                                              " 'wal_retrieve_retry_interval', 'restore_command')");
         if (!rows) co_return fail(rows.error());
         for (const auto& row : rows->rows) settings_[row.at(0).value_or("")] = row.at(1).value_or("");
         auto walreceiver = co_await streaming();
@@ -129,8 +138,27 @@ class Follow {
         co_return Result<void>{};
     }
 
-    // Nothing that follow() does helps a standby that points right and whose slot is lost; and that slot is the trace
-    // by which others see it.
+    // After an interrupted promotion. A streaming standby does not call the command, which may still hang.
+    Done resume_when_streaming() {
+        if (walreceiver_.empty()) (void)co_await verify_streaming();
+        co_return co_await resume_archive(site_, local_);
+    }
+
+    // Whether the upstream still has the WAL segment that the standby needs next.
+    asio::awaitable<bool> upstream_has_next_segment() {
+        const auto state = co_await read_replay_state(site_, local_);
+        if (!state) co_return false;
+        // The last 16 digits of a segment's name are the high half of the LSN and the number of the segment within it.
+        std::string sql = fmt::format(
+            "SELECT FROM pg_ls_waldir(), pg_control_init() WHERE substr(name, 9) ="
+            " '{:08X}' || upper(lpad(to_hex({} / bytes_per_wal_segment), 8, '0'))",
+            state->replayed.value >> 32U, state->replayed.value & 0xFFFF'FFFFU);
+        const auto found = co_await primary_.ask(std::move(sql));
+        co_return found && !found->rows.empty();
+    }
+
+    // While WAL is missing, an invalidated slot is kept: it shows the others why the standby does not stream. Once the
+    // archive has closed the gap it must be recreated, because PostgreSQL 18 refuses to stream from it.
     Done check_slot() {
         const auto lost = co_await primary_.get("look at the slots of",
                                                 "SELECT FROM pg_catalog.pg_replication_slots s WHERE slot_name = " +
@@ -138,6 +166,8 @@ class Follow {
                                                     " AND pg_catalog.to_jsonb(s) ->> 'wal_status' = 'lost'");
         if (!lost) co_return fail(lost.error());
         if (lost->rows.empty()) co_return Result<void>{};
+        only_slot_is_lost_ = co_await upstream_has_next_segment();
+        if (only_slot_is_lost_) co_return Result<void>{};
         // For a moment a walreceiver says "streaming" before it learns that there is nothing for it.
         const auto streams =
             co_await local_.get("ask for its walreceiver",
@@ -221,10 +251,12 @@ class Follow {
     Detail verify_streaming() {
         constexpr auto lasting = 300ms;
         const auto& clock = site_.server.data().clock();
-        const auto deadline = clock.now() + site_.follow_check_after;
+        // A walreceiver is started only after the WAL that was already received has been replayed.
+        ReplayProgress progress{site_, local_, site_.follow_check_after};
         std::string last;
         auto since = clock.now();
-        while (clock.now() < deadline) {
+        while (!progress.stalled()) {
+            co_await progress.update();
             const auto now = co_await streaming();
             if (!now) co_return fail(now.error());
             if (*now != last) since = clock.now();
@@ -249,6 +281,7 @@ class Follow {
     bool complete_ = false;   // also which database has the logical slots
     bool elsewhere_ = false;  // it is told to stream from another place
     bool changed_ = false;
+    bool only_slot_is_lost_ = false;  // its slot is invalidated, but no WAL is missing
 };
 
 // What its present primary_conninfo says beside host and port stays: who the standby logs in as, and with what.

@@ -8,6 +8,8 @@
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
 #include "server/operation_runner.hpp"
+#include "server/replay_progress.hpp"
+#include "server/slow_archive.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -76,7 +78,9 @@ Detail ask_for_promotion(Site& site, ServerConnection& local, const PromoteReque
 asio::awaitable<std::string> end_blocking_readers(ServerConnection& local) {
     const std::string sql =
         "SELECT count(pg_catalog.pg_terminate_backend(pid)) FROM pg_catalog.pg_stat_activity"
-        " WHERE backend_type = 'client backend' AND xact_start < pg_catalog.now() - interval '500ms'"
+        " WHERE backend_type = 'client backend' AND (xact_start < pg_catalog.now() - interval '500ms'"
+        // With track_activities = off, only its locks show that a session is in a transaction.
+        " OR state = 'disabled' AND usename <> current_user AND pid IN (SELECT pid FROM pg_catalog.pg_locks))"
         " AND (SELECT own.rolsuper OR NOT theirs.rolsuper FROM pg_catalog.pg_roles own, pg_catalog.pg_roles theirs"
         " WHERE own.rolname = current_user AND theirs.oid = usesysid)"
         " AND EXISTS (SELECT FROM pg_catalog.pg_stat_activity s WHERE s.backend_type = 'startup'"
@@ -91,24 +95,23 @@ asio::awaitable<std::string> end_blocking_readers(ServerConnection& local) {
 Detail wait_for_promotion(Site& site, ServerConnection& local) {
     constexpr milliseconds patience_with_readers = 1s;
     const auto& clock = site.server.data().clock();
-    auto deadline = clock.now() + site.command_timeout;
+    ReplayProgress progress{site, local, site.command_timeout};
     auto readers_until = clock.now() + patience_with_readers;
     std::string last = "it is still in recovery", reached, ended;
-    while (clock.now() < deadline) {
+    while (!progress.stalled()) {
         if (clock.now() >= readers_until) {
             ended += co_await end_blocking_readers(local);
             readers_until = clock.now() + patience_with_readers;
         }
-        const auto left = std::max(to_ms(deadline - clock.now()), 1ms);
         const auto still =
-            co_await local.ask("SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.pg_last_wal_replay_lsn()", left);
+            co_await local.ask("SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.pg_last_wal_replay_lsn()");
         if (still && still->single() == "f") co_return "it is out of recovery" + ended;
         if (!still) last = to_error(still.error(), "the server answered").what;
         if (const auto replayed = still ? still->rows.at(0).at(1).value_or("") : ""; replayed != reached) {
             reached = replayed;
-            deadline = clock.now() + site.command_timeout;
             readers_until = clock.now() + patience_with_readers;
         }
+        if (still) co_await progress.update();
         co_await pause_for(brief_pause);
     }
     co_return fail(ErrorCode::timeout,
@@ -144,6 +147,9 @@ Detail forget_switchover(ServerConnection& local) {
 
 // A promotion that was asked for comes about whenever the replay ends; nothing but the server's end takes it back.
 Detail take_back(Site& site) {
+    constexpr milliseconds timeout = 2s;  // the whole server may hang
+    ServerConnection local{co_await asio::this_coro::executor, site.resolver, site.local, "the local server", timeout};
+    (void)co_await suspend_hung_archive(site, local);
     co_return with_detail(co_await site.server.stop(StopMode::immediate, site.command_timeout),
                           "no process of it is left");
 }
@@ -154,12 +160,20 @@ Done promote_standby(Site& site, OperationRunner& runner, ServerConnection& loca
     if (done)
         done = co_await runner.attempt("resume_replay", "resume the replay where it is paused",
                                        [&] { return resume_replay(local); });
-    if (done)
+    if (!done) co_return done;
+
+    // An agent without a lease must request the promotion soon after its election, so it cannot wait for the archive.
+    const bool may_wait = !request.allowed || request.term != 0;
+    if (may_wait)
+        done =
+            co_await runner.step("archive", "check restore_command", [&] { return bypass_slow_archive(site, local); });
+    if (done) {
         done = co_await runner.step("promote", "promote the local server",
                                     [&] { return ask_for_promotion(site, local, request); });
-    if (!done) co_return done;
-    done = co_await runner.step("wait", "wait until it is out of recovery",
-                                [&] { return wait_for_promotion(site, local); });
+        if (!done) co_return done;
+        done = co_await runner.step("wait", "wait until it is out of recovery",
+                                    [&] { return wait_for_promotion(site, local); });
+    }
     if (done || !request.allowed || done.error().code != ErrorCode::timeout) co_return done;
     // The lease does not wait for it, and others are elected then.
     if (co_await runner.step("take_back", "take the promotion back by stopping the server",
@@ -197,8 +211,15 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
     for (const auto& slot : request.slots)
         if (done)
             done = co_await runner.attempt("slot", "have the slot " + slot, [&] { return provide_slot(local, slot); });
+    if (!site.dry_run && local.session().connected()) {
+        // After a promotion that was taken back this fails, and the restarted server keeps the suspension.
+        const auto resumed = co_await resume_archive(site, local);
+        if (done && !resumed) runner.skip("resume_archive", "resume restore_command", resumed.error().what);
+    }
     // So that pg_rewind sees the new timeline (FACTS.md 14).
-    if (done) done = co_await runner.attempt("checkpoint", "write a checkpoint", [&] { return checkpoint(local); });
+    if (done)
+        done = co_await runner.attempt("checkpoint", "write a checkpoint",
+                                       [&] { return checkpoint_within(local, site.command_timeout); });
     co_return co_await runner.finish(std::move(done));
 }
 

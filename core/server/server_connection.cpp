@@ -22,7 +22,11 @@ asio::awaitable<Answer<void>> log_in(Session& session, Conninfo conninfo, millis
 
 ServerConnection::ServerConnection(asio::any_io_executor executor, postgres::Resolver& resolver, Conninfo conninfo,
                                    std::string called, milliseconds timeout)
-    : conninfo_(std::move(conninfo)), called_(std::move(called)), timeout_(timeout), session_(executor, resolver) {}
+    : resolver_(resolver),
+      conninfo_(std::move(conninfo)),
+      called_(std::move(called)),
+      timeout_(timeout),
+      session_(executor, resolver) {}
 
 ServerConnection::ServerConnection(asio::any_io_executor executor, const Site& site)
     : ServerConnection(std::move(executor), site.resolver, site.local, "the local server", site.command_timeout) {}
@@ -78,12 +82,6 @@ asio::awaitable<Result<ServerFacts>> facts_of(ServerConnection& peer) {
     if (row[4])
         facts.control_timeline = Timeline{static_cast<std::uint32_t>(std::strtoul(row[4]->c_str(), nullptr, 10))};
     co_return facts;
-}
-
-asio::awaitable<Result<std::string>> checkpoint(ServerConnection& peer) {
-    const auto done = co_await peer.ask("CHECKPOINT");
-    if (!done) co_return fail(to_error(done.error(), "no CHECKPOINT"));
-    co_return "done";
 }
 
 asio::awaitable<Result<std::string>> provide_slot(ServerConnection& peer, std::string slot) {

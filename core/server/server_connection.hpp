@@ -28,12 +28,19 @@ class ServerConnection {
     asio::awaitable<Result<postgres::Table>> get(std::string what, std::string sql);
     asio::awaitable<Result<void>> order(std::string what, std::string sql);
 
+    // Another connection to the same server, not yet open.
+    ServerConnection sibling(asio::any_io_executor executor) const {
+        return {std::move(executor), resolver_, conninfo_, called_, timeout_};
+    }
+
+    milliseconds timeout() const { return timeout_; }
     int version() const { return version_; }  // as PQserverVersion, of the last session
     const postgres::Conninfo& conninfo() const { return conninfo_; }
     const std::string& called() const { return called_; }
     postgres::Session& session() { return session_; }
 
   private:
+    postgres::Resolver& resolver_;
     postgres::Conninfo conninfo_;
     std::string called_;
     milliseconds timeout_;
@@ -54,7 +61,10 @@ asio::awaitable<Result<ServerFacts>> facts_of(ServerConnection& peer);
 
 // All that follow give back what was done, for a report.
 
+// Waits for as long as the checkpointer makes progress.
 asio::awaitable<Result<std::string>> checkpoint(ServerConnection& peer);
+// Waits no longer than the timeout. The server completes the checkpoint in either case.
+asio::awaitable<Result<std::string>> checkpoint_within(ServerConnection& peer, milliseconds timeout);
 // A physical slot with WAL reserved from now on: made when it is missing, made anew when it is lost (FACTS.md 20).
 asio::awaitable<Result<std::string>> provide_slot(ServerConnection& peer, std::string slot);
 // Drops those of these physical slots that nobody uses. A slot of a former primary keeps WAL for ever once that is a

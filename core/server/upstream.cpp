@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "os/host.hpp"
+#include "server/replay_progress.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -39,10 +40,9 @@ asio::awaitable<Result<WalEnd>> end_of_wal(Site& site) {
         "backend_type = 'startup' AND"
         " wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryWalAll'))"
         " FROM pg_catalog.pg_control_init()";
-    const auto& clock = site.server.data().clock();
-    const auto deadline = clock.now() + site.follow_check_after;
     ServerConnection local{co_await asio::this_coro::executor, site.resolver, for_replication(site.local),
                            "the local server", site.command_timeout};
+    ReplayProgress progress{site, local, site.follow_check_after};
     for (;;) {
         const auto system = co_await local.get("ask for the timeline of", "IDENTIFY_SYSTEM");
         if (!system) co_return fail(system.error());
@@ -57,16 +57,16 @@ asio::awaitable<Result<WalEnd>> end_of_wal(Site& site) {
             co_return WalEnd{Timeline{static_cast<std::uint32_t>(timeline)}, end,
                              std::strtoull(row.at(2).value_or("0").c_str(), nullptr, 10), row.at(3) == "t"};
         }
-        if (clock.now() >= deadline)
-            co_return fail(ErrorCode::timeout, "the local server still replays the WAL that it has");
+        co_await progress.update();
+        if (progress.stalled())
+            co_return fail(ErrorCode::timeout, "the local server makes no progress in replaying its local WAL");
         co_await pause_for(50ms);
     }
 }
 
 // A standby that others stream from may have received less than they have.
 asio::awaitable<Result<void>> await_wal(Site& site, ServerConnection& relay, Lsn wanted, milliseconds patience) {
-    const auto& clock = site.server.data().clock();
-    const auto deadline = clock.now() + patience;
+    StallTimer timer{site.server.data().clock(), patience};
     for (;;) {
         const auto seen = co_await relay.get("ask for the WAL of",
                                              "SELECT greatest(pg_catalog.pg_last_wal_receive_lsn(),"
@@ -74,7 +74,8 @@ asio::awaitable<Result<void>> await_wal(Site& site, ServerConnection& relay, Lsn
         if (!seen) co_return fail(seen.error());
         const auto reached = parse_lsn(seen->single().value_or(""));
         if (reached && *reached >= wanted) co_return Result<void>{};
-        if (clock.now() >= deadline)
+        timer.observe(seen->single().value_or(""));
+        if (timer.expired())
             co_return fail(ErrorCode::timeout, fmt::format("{} has less WAL than the local server", relay.called()));
         co_await pause_for(look_interval);
     }

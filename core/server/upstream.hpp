@@ -31,8 +31,8 @@ asio::awaitable<postgres::Answer<std::string>> read_wal(Site& site, const Connin
 
 // Whether all WAL of the local standby is a part of the primary's history: both servers must have the same last bytes
 // of it. Timelines do not tell, for two promotions may have begun the same one (FACTS.md 1). Waits while the standby
-// replays its own WAL after a start, follow_check_after at most; and so long as `patience` for an upstream that has
-// less and is still receiving. Error: `parted`, when the WAL is not in that history, or when the primary has removed it
+// replays its own WAL after a start, and, with `patience`, while an upstream that has less is still receiving.
+// Error: `parted`, when the WAL is not in that history, or when the primary has removed it
 // and there is no restore_command; any other code: it cannot be known now.
 asio::awaitable<Result<void>> compare_wal(Site& site, ServerConnection& primary, milliseconds patience = {});
 

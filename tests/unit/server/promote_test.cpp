@@ -3,6 +3,7 @@
 #include "os/server_processes.hpp"
 #include "server/operations.hpp"
 #include "server/server_connection.hpp"
+#include "server/slow_archive.hpp"
 #include "two_nodes.hpp"
 
 namespace pgcm::server {
@@ -53,6 +54,54 @@ TEST_F(PromotionTest, PromotesThoughAQueryHoldsTheReplayUp) {
     ASSERT_TRUE(report) << report.error().what;
     EXPECT_NE(find(*report, "wait")->detail.find("held the replay up: 1"), std::string::npos) << told(*report);
     EXPECT_EQ(p2.ask("SELECT count(*) FROM t"), "0");
+}
+
+// PostgreSQL calls the command at least three times before it is primary.
+TEST_F(PromotionTest, WaitsForRestoreCommandsThatTogetherExceedTheTimeout) {
+    clone_p2();
+    p2.ask("ALTER SYSTEM SET restore_command = 'sleep 2; exit 1'");
+    p2.ask("SELECT pg_reload_conf()");
+    p2.wait_for("SHOW restore_command", "sleep 2; exit 1");
+    shut_down(p1);
+    auto site = p2.site();
+    site.command_timeout = 4s;
+    PromoteRequest without_lease;
+    without_lease.allowed = [] { return true; };
+    const auto report = loop.wait(promote(site, without_lease));
+    ASSERT_TRUE(report) << report.error().what;
+    EXPECT_EQ(p2.ask("SELECT pg_is_in_recovery()"), "f");
+}
+
+TEST_F(PromotionTest, ResumesARestoreCommandThatAKilledAgentLeftSuspended) {
+    const std::string command = R"(sleep 1; test -e 'a "b" \ %f' || exit 1; exit 1)";
+    clone_p2();
+    p2.ask("ALTER SYSTEM SET restore_command = " + postgres::Session::quote_literal(command));
+    p2.ask("SELECT pg_reload_conf()");
+    p2.wait_for("SHOW restore_command", command);
+    shut_down(p1);
+    p2.wait_for("SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'", "RestoreCommand");
+    auto site = p2.site();
+    site.command_timeout = 3s;
+    ServerConnection local{loop.context().get_executor(), site};
+    ASSERT_TRUE(loop.wait(bypass_slow_archive(site, local)));
+    ASSERT_NE(p2.ask("SHOW restore_command"), command);
+
+    ASSERT_TRUE(loop.wait(promote(site, {})));
+    EXPECT_EQ(p2.ask("SHOW restore_command"), command);
+}
+
+TEST_F(PromotionTest, ACheckpointWithoutProgressTimesOut) {
+    p1_alone();
+    const auto checkpointer = std::stoi(p1.ask("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"));
+    auto site = p1.site();
+    site.command_timeout = 2s;
+    ServerConnection local{loop.context().get_executor(), site};
+    ::kill(checkpointer, SIGSTOP);
+    const auto stalled = loop.wait(checkpoint(local));
+    ::kill(checkpointer, SIGCONT);
+    ASSERT_FALSE(stalled);
+    EXPECT_EQ(stalled.error().code, ErrorCode::timeout);
+    EXPECT_TRUE(loop.wait(checkpoint(local)));
 }
 
 TEST_F(PromotionTest, MarksItWhereClientsMayNotWrite) {

@@ -1,0 +1,38 @@
+#pragma once
+// What the startup process of the local standby does, and whether it makes progress.
+#include "server/operations.hpp"
+#include "server/server_connection.hpp"
+#include "server/stall_timer.hpp"
+
+namespace pgcm::server {
+
+struct ReplayState {
+    Lsn replayed, received;
+    bool waits_for_wal = false;  // it has replayed all that pg_wal and the archive have
+    int startup_pid = 0;         // 0 if the process is not visible, as in a container
+    int restore_pid = 0;         // of the restore_command that runs, or 0
+};
+asio::awaitable<Result<ReplayState>> read_replay_state(Site& site, ServerConnection& local);
+
+// The deadline of a wait for something that the startup process does only after it has replayed the available WAL.
+// Progress is a replayed record, I/O of the startup process or its restore_command, or a new call of that command.
+class ReplayProgress {
+  public:
+    ReplayProgress(Site& site, ServerConnection& local, milliseconds timeout);
+
+    // Cheap enough for a polling loop: it queries the server only a few times a second.
+    asio::awaitable<void> update();
+    bool stalled() const;
+
+  private:
+    Site& site_;
+    ServerConnection& local_;
+    const Clock& clock_;
+    milliseconds timeout_;
+    StallTimer replay_, activity_;
+    BootTime updated_at_;
+    nanoseconds idle_{0};
+    bool restoring_ = false;
+};
+
+}  // namespace pgcm::server
