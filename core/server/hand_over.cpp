@@ -1,11 +1,14 @@
 #include <fmt/format.h>
 
+#include <boost/asio/experimental/awaitable_operators.hpp>
 #include <boost/asio/this_coro.hpp>
 
 #include "model/view.hpp"
 #include "server/operation_runner.hpp"
 #include "server/rejoin/leftover_wal.hpp"
+#include "server/stall_timer.hpp"
 #include "server/upstream.hpp"
+#include "server/wal_consumers.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -24,7 +27,8 @@ class HandOver {
 
     asio::awaitable<Result<OperationReport>> run() {
         // The checkpoint of the shutdown is short then.
-        auto done = co_await runner_.attempt("checkpoint", "write a checkpoint", [this] { return checkpoint(local_); });
+        auto done = co_await runner_.attempt("checkpoint", "write a checkpoint",
+                                             [this] { return checkpoint_within(local_, site_.command_timeout); });
         if (done) done = co_await runner_.run(steps());
         // Where that does not work, the rules see to it.
         if (done && upstream_)
@@ -75,14 +79,31 @@ class HandOver {
     }
 
     Detail stop() {
+        const auto consumers = co_await other_wal_consumers(local_, target_, request_.to);
         // The request may be given up until here, and not be begun too late.
         if (request_.allowed && !request_.allowed())
             co_return fail(ErrorCode::refused, "it has become too late for this switchover");
         local_.session().close();
-        stop_began_ = site_.server.data().clock().now();
-        co_return with_detail(co_await site_.server.stop(StopMode::clean, request_.patience * 3 / 2),
-                              "no process of it is left");
+        timed_from_ = site_.server.data().clock().now();
+
+        using namespace asio::experimental::awaitable_operators;
+        std::vector<WalConsumer> stalled;
+        auto shutdown = site_.server.stop(StopMode::clean, request_.patience * 3 / 2);
+        auto watchdog =
+            disconnect_stalled_consumers(site_, consumers.value_or(WalConsumers{}), request_.patience / 6, stalled);
+        const auto stopped = co_await (std::move(shutdown) || std::move(watchdog));
+        // A long shutdown checkpoint must not use up the time of the following steps.
+        if (has_lease()) timed_from_ = site_.server.data().clock().now();
+
+        std::string detail = "no process of it is left";
+        if (!stalled.empty())
+            detail += "; disconnected the WAL consumers that had not confirmed all WAL: " + describe_consumers(stalled);
+        co_return with_detail(std::get<0>(stopped), detail);
     }
+
+    // Without a lease, only the deadline that runs from the start of the shutdown prevents an election meanwhile, and
+    // the promotion may use all of it (failover::promotion_patience).
+    bool has_lease() const { return request_.promoted_within < request_.patience; }
 
     // Whoever starts the local server from here on, the host's services or a person, gets a standby, which writes
     // nothing. One that was started a moment before shows in the look after that, or its WAL counts, too.
@@ -103,7 +124,7 @@ class HandOver {
 
     Detail received() {
         const auto& clock = site_.server.data().clock();
-        const auto deadline = stop_began_ + request_.patience;
+        const auto deadline = timed_from_ + request_.patience;
         std::string last = "nothing";
         do {
             const auto table = co_await target_.get(
@@ -134,7 +155,7 @@ class HandOver {
         if (request_.leads && !request_.leads())
             co_return fail(ErrorCode::refused, "the lease has ended meanwhile: another one may have been elected");
         permitted_ = true;
-        promoted_by_ = std::min(stop_began_ + request_.patience * 3 / 2,
+        promoted_by_ = std::min(timed_from_ + request_.patience * 3 / 2,
                                 site_.server.data().clock().now() + request_.promoted_within);
         if (request_.release) request_.release();
         const auto name = postgres::Session::quote_literal(handover_session(request_.id));
@@ -146,24 +167,25 @@ class HandOver {
     // Error: timeout, where nobody knows whether it is being promoted; failed, where it is certain that it is not.
     Detail wait_for_primary() {
         const auto& clock = site_.server.data().clock();
-        auto deadline = promoted_by_;
+        StallTimer replay{clock, site_.command_timeout};
         for (bool withdrawn = false;;) {
             // The target may have what it was told of, but not what is written here from now on.
             if (request_.still_stopped && !request_.still_stopped())
                 co_return fail("somebody has started the local server; its word is taken back");
-            const auto still = co_await target_.ask("SELECT pg_catalog.pg_is_in_recovery()");
+            const auto still =
+                co_await target_.ask("SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.pg_last_wal_replay_lsn()");
             if (!still)
                 co_return fail(ErrorCode::timeout, to_error(still.error(), "no answer of " + target_.called()).what);
             if (still->single() == "f") co_return "it is primary";
             co_await pause_for(brief_pause);
-            if (clock.now() < deadline) continue;
+            replay.observe(still->rows.at(0).at(1).value_or(""));
+            if (withdrawn ? !replay.expired() : clock.now() < promoted_by_) continue;
             if (withdrawn) co_return fail(ErrorCode::timeout, target_.called() + " is still being promoted");
             withdrawn = true;
             if (auto promoting = co_await withdraw_permission(); !promoting)
                 co_return fail(ErrorCode::timeout, promoting.error().what);
             else if (!*promoting)
                 co_return fail(request_.to.str() + " did not promote itself in time", "the log of its agent tells why");
-            deadline = clock.now() + site_.command_timeout;
         }
     }
 
@@ -197,7 +219,7 @@ class HandOver {
     std::optional<Upstream> upstream_;  // empty: it is not known how the target lets the local server in
     bool kept_down_ = false;
     bool permitted_ = false;
-    BootTime stop_began_{}, promoted_by_{};
+    BootTime timed_from_{}, promoted_by_{};
 };
 
 }  // namespace

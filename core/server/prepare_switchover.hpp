@@ -1,0 +1,17 @@
+#pragma once
+// The part of a switchover whose duration grows with the database. It is done while the primary still serves clients,
+// and before the request is written, which expires.
+#include "server/server_connection.hpp"
+
+namespace pgcm::server {
+
+// Writes a checkpoint and waits until the target has nearly caught up in replay. Returns a note that names lagging WAL
+// consumers, if there are any. Error: timeout, if the replay lag does not shrink for `timeout`.
+asio::awaitable<Result<std::string>> prepare_switchover(ServerConnection& primary, ServerConnection& target,
+                                                        NodeName target_name, milliseconds timeout);
+
+// Whether the old primary is still shutting down, or the target still replays or restores WAL. Their agents end either
+// when it stalls.
+asio::awaitable<bool> switchover_in_progress(ServerConnection& old_primary, ServerConnection& target);
+
+}  // namespace pgcm::server

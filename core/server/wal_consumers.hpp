@@ -1,0 +1,31 @@
+#pragma once
+// The clients that stream WAL from a primary. A fast shutdown waits until each of them has confirmed all WAL.
+#include "server/operations.hpp"
+#include "server/server_connection.hpp"
+
+namespace pgcm::server {
+
+struct WalConsumer {
+    int pid = 0;  // of its walsender
+    bool logical = false;
+    Lsn confirmed;
+    std::string description;  // application_name, slot and address
+};
+
+struct WalConsumers {
+    std::vector<WalConsumer> all;
+    int checkpointer_pid = 0;
+};
+
+// All consumers but the target of a switchover. If the target cannot be identified, only the logical ones.
+asio::awaitable<Result<WalConsumers>> other_wal_consumers(ServerConnection& primary, ServerConnection& target,
+                                                          NodeName target_name);
+
+// Runs beside a fast shutdown of the local server until it is cancelled. Whenever the checkpointer has been idle for
+// `grace`, it terminates the remaining walsenders and adds their consumers to `disconnected`.
+asio::awaitable<void> disconnect_stalled_consumers(Site& site, WalConsumers consumers, milliseconds grace,
+                                                   std::vector<WalConsumer>& disconnected);
+
+std::string describe_consumers(const std::vector<WalConsumer>& consumers);
+
+}  // namespace pgcm::server
