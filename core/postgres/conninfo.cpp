@@ -70,7 +70,7 @@ Result<Conninfo> Conninfo::parse(std::string_view text) {
         PQfreemem(message);
         while (!what.empty() && what.back() == '\n') what.pop_back();
         return fail(ErrorCode::usage, "not a connection string: " + without_secrets(what, text),
-                    "write it as libpq takes it: keyword=value pairs, values with spaces in single quotes");
+                    "use libpq's syntax: keyword=value pairs, values with spaces in single quotes");
     }
     Conninfo parsed;
     for (const auto* option = options.get(); option->keyword != nullptr; ++option)

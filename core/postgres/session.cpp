@@ -99,7 +99,7 @@ asio::awaitable<Answer<void>> Session::send(const std::string& sql) {
         if (left < 0) co_return tl::unexpected(lost_session(connection));
         if (co_await wait(asio::socket_base::wait_write) == Wait::expired) {
             close();  // half of a query is no use
-            co_return tl::unexpected(Failure{Reach::stalled, {}, "the server does not take the query"});
+            co_return tl::unexpected(Failure{Reach::stalled, {}, "timeout while sending the query"});
         }
     }
     co_return Answer<void>{};

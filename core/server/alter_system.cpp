@@ -46,7 +46,7 @@ asio::awaitable<Result<void>> alter_system(Session& session, Parameters settings
         const auto done = co_await session.query(sql, timeout);
         if (!done)
             co_return fail(to_error(done.error(), "cannot set " + parameter, session.server_version(),
-                                    fmt::format("GRANT ALTER SYSTEM ON PARAMETER {} TO pgcm's role", parameter)));
+                                    fmt::format("GRANT ALTER SYSTEM ON PARAMETER {} TO pgcm", parameter)));
     }
     co_return Result<void>{};
 }
@@ -55,7 +55,7 @@ asio::awaitable<Result<void>> reload(Session& session, milliseconds timeout) {
     const auto done = co_await session.query("SELECT pg_catalog.pg_reload_conf()", timeout);
     if (!done)
         co_return fail(to_error(done.error(), "cannot reload the configuration", session.server_version(),
-                                "GRANT EXECUTE ON FUNCTION pg_reload_conf() TO pgcm's role"));
+                                "GRANT EXECUTE ON FUNCTION pg_reload_conf() TO pgcm"));
     co_return Result<void>{};
 }
 
@@ -118,12 +118,12 @@ asio::awaitable<Result<void>> keep_role_setting(ServerConnection& primary, std::
     if (!done)
         co_return fail(to_error(done.error(), fmt::format("cannot set {} on {}", setting, primary.called()),
                                 primary.version(),
-                                fmt::format("15 and later: GRANT SET ON PARAMETER \"{}\" TO pgcm's role", setting)));
+                                fmt::format("15 and later: GRANT SET ON PARAMETER \"{}\" TO pgcm", setting)));
     co_return Result<void>{};
 }
 
 asio::awaitable<Result<Parameters>> waiting_settings(ServerConnection& there) {
-    const auto found = co_await there.get("ask what waits for a restart on",
+    const auto found = co_await there.get("read the settings pending a restart on",
                                           "SELECT name, pg_catalog.current_setting(name) FROM pg_catalog.pg_settings "
                                           "WHERE pending_restart ORDER BY name");
     if (!found) co_return fail(found.error());
@@ -138,7 +138,7 @@ asio::awaitable<Result<std::string>> settings_taken_back(ServerConnection& there
     for (const auto& [name, value] : before)
         sql += fmt::format(" OR name = {} AND pg_catalog.current_setting(name) = {} AND source = 'configuration file'",
                            Session::quote_literal(name), Session::quote_literal(value));
-    const auto found = co_await there.get("look at the settings of", std::move(sql));
+    const auto found = co_await there.get("read the settings of", std::move(sql));
     if (!found) co_return fail(found.error());
     co_return found->single().value_or("");
 }
@@ -162,15 +162,15 @@ asio::awaitable<Result<void>> restart_standby(Site& site, ServerConnection& loca
 }
 
 asio::awaitable<Result<std::string>> raise_settings(Site& site, ServerConnection& local) {
-    const auto paused = co_await local.get("ask about replay on", "SELECT pg_catalog.pg_is_wal_replay_paused()");
+    const auto paused = co_await local.get("check for paused replay on", "SELECT pg_catalog.pg_is_wal_replay_paused()");
     if (!paused) co_return fail(paused.error());
     if (paused->single() != "t") co_return "its replay is not paused";
     const auto low = co_await low_settings(site, local);
     if (!low) co_return fail(low.error());
-    if (low->empty()) co_return "they are high enough";
+    if (low->empty()) co_return "no changes needed";
     const auto restarted = co_await restart_standby(site, local);
     if (!restarted) co_return fail(restarted.error());
-    co_return "restarted with higher ones: " + *low;
+    co_return "restarted with higher values: " + *low;
 }
 
 }  // namespace pgcm::server

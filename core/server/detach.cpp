@@ -27,10 +27,11 @@ asio::awaitable<Result<Startup>> look_at_startup(ServerConnection& local) {
                             "') > 0, s.wait_event, pg_catalog.pg_last_wal_replay_lsn(),"
                             " (SELECT pid FROM pg_catalog.pg_stat_activity WHERE backend_type = 'walreceiver')"
                             " FROM pg_catalog.pg_stat_activity s WHERE s.backend_type = 'startup'";
-    const auto seen = co_await local.get("look at the startup process of", sql);
+    const auto seen = co_await local.get("query the startup process of", sql);
     if (!seen) co_return fail(seen.error());
     if (seen->rows.size() != 1)
-        co_return fail("the startup process of the local server is hidden from pgcm's role", "GRANT pg_monitor");
+        co_return fail("the startup process of the local server is hidden from pgcm's role",
+                       "GRANT pg_monitor TO pgcm");
     const auto& row = seen->rows[0];
     co_return Startup{row.at(0) == "t", row.at(1).value_or(""), row.at(2).value_or(""),
                       std::atoi(row.at(3).value_or("0").c_str())};
@@ -90,7 +91,7 @@ Done prove_end(Site& site, bool& archive_checked) {
         }
         co_await pause_for(brief_pause);
     }
-    co_return fail(ErrorCode::timeout, "the walreceiver did not end");
+    co_return fail(ErrorCode::timeout, "the WAL receiver did not stop");
 }
 
 Detail end_and_keep(Site& site, ServerConnection& local) {
@@ -133,14 +134,14 @@ Detail end_stream(Site& site, ServerConnection& local) {
 asio::awaitable<Result<OperationReport>> detach(Site& site) {
     OperationRunner runner{site, "detach"};
     ServerConnection local{co_await asio::this_coro::executor, site};
-    const auto recovery = co_await local.get("ask", "SELECT pg_catalog.pg_is_in_recovery()");
+    const auto recovery = co_await local.get("query", "SELECT pg_catalog.pg_is_in_recovery()");
     if (!recovery) co_return fail(recovery.error());
     if (recovery->single() != "t")
-        co_return fail(ErrorCode::refused, "the local server is no standby", "only a standby can be pointed at nobody");
+        co_return fail(ErrorCode::refused, "the local server is not a standby", "only a standby can be detached");
     Steps steps;
     if (local.version() >= first_with_reload)
-        steps.emplace_back("stream", "end its stream", [&] { return end_and_keep(site, local); });
-    steps.emplace_back("primary_conninfo", "point it at nobody", [&] { return set_nobody(site, local); });
+        steps.emplace_back("stream", "stop streaming", [&] { return end_and_keep(site, local); });
+    steps.emplace_back("primary_conninfo", "clear primary_conninfo", [&] { return set_nobody(site, local); });
     auto done = co_await runner.run(std::move(steps));
     co_return co_await runner.finish(std::move(done));
 }

@@ -52,14 +52,14 @@ class Follow {
         if (!done) co_return fail(done.error());
 
         if (!request_.slot.empty())
-            done = co_await runner_.step("slot", "have the slot " + request_.slot,
+            done = co_await runner_.step("slot", "create replication slot " + request_.slot,
                                          [this] { return provide_slot(primary_, request_.slot); });
         if (done) done = co_await point();
         if (done && is_suspended_restore_command(settings_["restore_command"]))
             done = co_await runner_.attempt("resume_archive", "resume restore_command",
                                             [this] { return resume_when_streaming(); });
         if (done && request_.former && !request_.slot.empty())
-            done = co_await runner_.attempt("drop_own_slot", "drop its slot where it streamed from before",
+            done = co_await runner_.attempt("drop_own_slot", "drop its slot on the previous upstream",
                                             [this] { return drop_former_slot(); });
         if (done && !request_.peer_slots.empty())
             done = co_await runner_.attempt("drop_slots", "drop the slots of other standbys",
@@ -92,20 +92,21 @@ class Follow {
             co_return fail(ErrorCode::refused, primary_.called() + " is a standby itself",
                            "name the primary with --to NODE");
         if (!ours->in_recovery)
-            co_return fail(ErrorCode::refused, "the local server is a primary", "pgcm demote makes a standby of it");
+            co_return fail(ErrorCode::refused, "the local server is a primary",
+                           "run pgcm demote to turn it into a standby");
         if (theirs->system_identifier != ours->system_identifier)
             co_return fail(
                 ErrorCode::refused,
                 fmt::format("{} belongs to another cluster: its system identifier is {}, the local server's is {}",
                             primary_.called(), theirs->system_identifier, ours->system_identifier),
-                "is its conninfo right?");
+                "check the conninfo of that node with pgcm config check");
         co_return Result<void>{};
     }
 
     // The pid of the walreceiver that streams; empty: none.
     Detail streaming() {
         const auto found = co_await local_.get(
-            "ask for its walreceiver", "SELECT pid FROM pg_catalog.pg_stat_wal_receiver WHERE status = 'streaming'");
+            "query the WAL receiver of", "SELECT pid FROM pg_catalog.pg_stat_wal_receiver WHERE status = 'streaming'");
         if (!found) co_return fail(found.error());
         co_return found->single().value_or("");
     }
@@ -160,7 +161,7 @@ class Follow {
     // While WAL is missing, an invalidated slot is kept: it shows the others why the standby does not stream. Once the
     // archive has closed the gap it must be recreated, because PostgreSQL 18 refuses to stream from it.
     Done check_slot() {
-        const auto lost = co_await primary_.get("look at the slots of",
+        const auto lost = co_await primary_.get("read the replication slots of",
                                                 "SELECT FROM pg_catalog.pg_replication_slots s WHERE slot_name = " +
                                                     postgres::Session::quote_literal(request_.slot) +
                                                     " AND pg_catalog.to_jsonb(s) ->> 'wal_status' = 'lost'");
@@ -170,7 +171,7 @@ class Follow {
         if (only_slot_is_lost_) co_return Result<void>{};
         // For a moment a walreceiver says "streaming" before it learns that there is nothing for it.
         const auto streams =
-            co_await local_.get("ask for its walreceiver",
+            co_await local_.get("query the WAL receiver of",
                                 "SELECT FROM pg_catalog.pg_stat_wal_receiver WHERE flushed_lsn > receive_start_lsn");
         if (!streams) co_return fail(streams.error());
         if (!streams->rows.empty()) co_return Result<void>{};
@@ -183,12 +184,12 @@ class Follow {
     // What streamed before is not given up for what does not.
     Done point() {
         if (right_ && complete_ && settings_["wal_retrieve_retry_interval"] == "100") {
-            runner_.skip("primary_conninfo", "point it at " + request_.to.str(), "it says so already");
+            runner_.skip("primary_conninfo", "point it at " + request_.to.str(), "already set");
             co_return Result<void>{};
         }
         auto done = co_await runner_.run(steps());
         if (done || !changed_ || walreceiver_.empty() || done.error().code == ErrorCode::interrupted) co_return done;
-        (void)co_await runner_.attempt("put_back", "give it back its old primary_conninfo",
+        (void)co_await runner_.attempt("put_back", "restore the previous primary_conninfo",
                                        [this] { return put_back(); });
         co_return done;
     }
@@ -197,8 +198,9 @@ class Follow {
         Steps steps;
         const bool reloads = local_.version() >= first_with_reload;
         if (elsewhere_ && !walreceiver_.empty() && reloads)
-            steps.emplace_back("stream", "end its stream from elsewhere", [this] { return leave_upstream(); });
-        steps.emplace_back("settings", "have the settings that its replay needs",
+            steps.emplace_back("stream", "stop streaming from the previous upstream",
+                               [this] { return leave_upstream(); });
+        steps.emplace_back("settings", "check the settings that hot standby requires",
                            [this] { return raise_settings(site_, local_); });
         steps.emplace_back("primary_conninfo", "point it at " + request_.to.str(),
                            [this] { return set_all(wanted_, request_.slot); });
@@ -206,7 +208,7 @@ class Follow {
                            reloads ? "reload the configuration" : "restart the local server",
                            [this] { return load(request_.slot); });
         if (!walreceiver_.empty() && !right_)
-            steps.emplace_back("prove_streaming", "see that it streams from " + primary_.called(),
+            steps.emplace_back("prove_streaming", "verify that it streams from " + primary_.called(),
                                [this] { return verify_streaming(); });
         return steps;
     }
@@ -236,7 +238,7 @@ class Follow {
                                   "before PostgreSQL 13, primary_conninfo needs a restart");
         auto done = co_await reload(local_.session(), site_.command_timeout);
         if (done) done = co_await wait_until_set(local_.session(), "primary_slot_name", slot, site_.command_timeout);
-        co_return with_detail(done, "its walreceiver connects anew by itself");
+        co_return with_detail(done, "the WAL receiver will reconnect");
     }
 
     Detail put_back() {
@@ -265,8 +267,8 @@ class Follow {
                 co_return "its walreceiver streams";
             co_await pause_for(look_interval);
         }
-        co_return fail(ErrorCode::timeout, "nothing streams with the new primary_conninfo",
-                       "the log of the local server tells why");
+        co_return fail(ErrorCode::timeout, "the standby does not stream with the new primary_conninfo",
+                       "see the log of the local server");
     }
 
     Site& site_;
@@ -310,7 +312,7 @@ Done see_it_stream(Site& site, ServerConnection& standby, Address address, milli
     const auto& clock = site.server.data().clock();
     const auto deadline = clock.now() + patience;
     while (clock.now() < deadline) {
-        const auto receiver = co_await standby.get("look at the walreceiver of", sql);
+        const auto receiver = co_await standby.get("query the WAL receiver of", sql);
         if (!receiver) co_return fail(receiver.error());
         if (!receiver->rows.empty()) co_return Result<void>{};
         co_await pause_for(brief_pause);
@@ -346,7 +348,7 @@ asio::awaitable<Result<OperationReport>> turn_to(Site& site, FollowRequest reque
     ServerConnection local{executor, site};
     ServerConnection candidate{executor, site.resolver, request.upstream, "the candidate " + request.to.str(),
                                site.command_timeout};
-    auto done = co_await runner.step("primary_conninfo", "turn it to " + request.to.str(), [&]() -> Detail {
+    auto done = co_await runner.step("primary_conninfo", "point it at " + request.to.str(), [&]() -> Detail {
         if (request.slot.empty()) co_return co_await turn(site, local, request);
         // Until it is needed the slot is there; else the walreceiver tries again.
         using namespace asio::experimental::awaitable_operators;
@@ -366,9 +368,10 @@ asio::awaitable<Result<OperationReport>> adopt(Site& site, AdoptRequest request)
                              site.command_timeout};
     Steps steps;
     if (!request.slot.empty())
-        steps.emplace_back("slot", "have the slot " + request.slot, [&] { return provide_slot(local, request.slot); });
+        steps.emplace_back("slot", "create replication slot " + request.slot,
+                           [&] { return provide_slot(local, request.slot); });
     steps.emplace_back("primary_conninfo", "point it at this node", [&] { return point_here(site, standby, request); });
-    steps.emplace_back("stream", "see that it streams from here", [&] {
+    steps.emplace_back("stream", "verify that it streams from this node", [&] {
         return see_it_stream(site, standby, request.self.addresses().front(), site.follow_check_after);
     });
     auto done = co_await runner.run(std::move(steps));

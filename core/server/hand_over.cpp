@@ -48,21 +48,21 @@ class HandOver {
     Steps steps() {
         const auto& to = request_.to.str();
         return {
-            {"meet", "ask " + to, [this] { return meet(); }},
+            {"meet", "connect to " + to, [this] { return meet(); }},
             {"stop", "stop the local server", [this] { return stop(); }},
-            {"keep_down", "see that nobody starts the local server as a primary", [this] { return keep_down(); }},
-            {"received", "see that " + to + " has all of its WAL", [this] { return received(); }},
+            {"keep_down", "prevent the local server from starting as a primary", [this] { return keep_down(); }},
+            {"received", "verify that " + to + " has received all WAL", [this] { return received(); }},
             {"hand_over", "hand over to " + to, [this] { return release(); }},
             {"promoted", "wait until " + to + " is primary", [this] { return wait_for_primary(); }},
         };
     }
 
     Detail meet() {
-        const auto there = co_await target_.get("ask", "SELECT pg_catalog.pg_is_in_recovery()");
+        const auto there = co_await target_.get("query", "SELECT pg_catalog.pg_is_in_recovery()");
         if (!there) co_return fail(there.error());
-        if (there->single() != "t") co_return fail(ErrorCode::refused, target_.called() + " is no standby any more");
+        if (there->single() != "t") co_return fail(ErrorCode::refused, target_.called() + " is no longer a standby");
         co_await find_upstream();
-        co_return "it answers";
+        co_return "connected";
     }
 
     // How the local server will stream from the target. While it still serves, there is time for that.
@@ -82,7 +82,7 @@ class HandOver {
         const auto consumers = co_await other_wal_consumers(local_, target_, request_.to);
         // The request may be given up until here, and not be begun too late.
         if (request_.allowed && !request_.allowed())
-            co_return fail(ErrorCode::refused, "it has become too late for this switchover");
+            co_return fail(ErrorCode::refused, "the switchover request or the lease has expired");
         local_.session().close();
         timed_from_ = site_.server.data().clock().now();
 
@@ -119,7 +119,7 @@ class HandOver {
             co_return fail(fmt::format("the server did not shut down cleanly: pg_control says \"{}\"",
                                        host->cluster_state.value_or(host->message)));
         end_ = *host->checkpoint;
-        co_return "a start makes it a standby; the last checkpoint is at " + to_string(end_);
+        co_return "created standby.signal; the shutdown checkpoint is at " + to_string(end_);
     }
 
     Detail received() {
@@ -128,7 +128,7 @@ class HandOver {
         std::string last = "nothing";
         do {
             const auto table = co_await target_.get(
-                "ask", "SELECT pg_catalog.pg_last_wal_receive_lsn(), pg_catalog.pg_last_wal_replay_lsn()");
+                "query", "SELECT pg_catalog.pg_last_wal_receive_lsn(), pg_catalog.pg_last_wal_replay_lsn()");
             if (!table) co_return fail(table.error());
             const auto& row = table->rows.at(0);
             const auto received = row[0] ? parse_lsn(*row[0]) : std::nullopt;
@@ -153,13 +153,13 @@ class HandOver {
     // As long as this session lives the target may promote itself.
     Detail release() {
         if (request_.leads && !request_.leads())
-            co_return fail(ErrorCode::refused, "the lease has ended meanwhile: another one may have been elected");
+            co_return fail(ErrorCode::refused, "the lease has expired, and another node may have been elected");
         permitted_ = true;
         promoted_by_ = std::min(timed_from_ + request_.patience * 3 / 2,
                                 site_.server.data().clock().now() + request_.promoted_within);
         if (request_.release) request_.release();
         const auto name = postgres::Session::quote_literal(handover_session(request_.id));
-        const auto said = co_await target_.order("tell it to", "SET application_name = " + name);
+        const auto said = co_await target_.order("permit the promotion of", "SET application_name = " + name);
         if (!said) co_return fail(ErrorCode::timeout, said.error().what);
         co_return "it may promote itself";
     }
@@ -171,11 +171,12 @@ class HandOver {
         for (bool withdrawn = false;;) {
             // The target may have what it was told of, but not what is written here from now on.
             if (request_.still_stopped && !request_.still_stopped())
-                co_return fail("somebody has started the local server; its word is taken back");
+                co_return fail("the local server was started outside pgcm, so the permission to promote is withdrawn");
             const auto still =
                 co_await target_.ask("SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.pg_last_wal_replay_lsn()");
             if (!still)
-                co_return fail(ErrorCode::timeout, to_error(still.error(), "no answer of " + target_.called()).what);
+                co_return fail(ErrorCode::timeout,
+                               to_error(still.error(), "no response from " + target_.called()).what);
             if (still->single() == "f") co_return "it is primary";
             co_await pause_for(brief_pause);
             replay.observe(still->rows.at(0).at(1).value_or(""));
@@ -185,18 +186,19 @@ class HandOver {
             if (auto promoting = co_await withdraw_permission(); !promoting)
                 co_return fail(ErrorCode::timeout, promoting.error().what);
             else if (!*promoting)
-                co_return fail(request_.to.str() + " did not promote itself in time", "the log of its agent tells why");
+                co_return fail(request_.to.str() + " did not promote itself in time", "see the log of its agent");
         }
     }
 
     // Whether it comes too late: the target is being promoted.
     asio::awaitable<Result<bool>> withdraw_permission() {
-        const auto gone = co_await target_.order("take the word back on", "SET application_name = 'pgcm'");
+        const auto gone =
+            co_await target_.order("withdraw the permission to promote from", "SET application_name = 'pgcm'");
         if (!gone) co_return fail(gone.error());
         const auto name = postgres::Session::quote_literal(promoting_session(handover_session(request_.id)));
         std::string sql =
             "SELECT 1 FROM pg_catalog.pg_stat_activity WHERE usename = current_user AND application_name = " + name;
-        const auto there = co_await target_.get("ask", std::move(sql));
+        const auto there = co_await target_.get("query", std::move(sql));
         if (!there) co_return fail(there.error());
         co_return !there->rows.empty();
     }

@@ -16,9 +16,9 @@ namespace {
 
 // A paused replay would make the promotion wait for ever (12 and 13; later versions resume by themselves).
 Detail resume_replay(ServerConnection& local) {
-    const auto paused = co_await local.get("ask about replay on", "SELECT pg_catalog.pg_is_wal_replay_paused()");
+    const auto paused = co_await local.get("check for paused replay on", "SELECT pg_catalog.pg_is_wal_replay_paused()");
     if (!paused) co_return fail(paused.error());
-    if (paused->single() != "t") co_return "it was not paused";
+    if (paused->single() != "t") co_return "replay was not paused";
     const auto resumed = co_await local.ask("SELECT pg_catalog.pg_wal_replay_resume()");
     if (!resumed) co_return fail(to_error(resumed.error(), "cannot resume the replay"));
     co_return "resumed";
@@ -42,15 +42,15 @@ std::string while_it_lives(const std::string& session) {
 
 Detail ask_for_promotion(Site& site, ServerConnection& local, const PromoteRequest& request) {
     if (request.allowed && !request.allowed())
-        co_return fail(ErrorCode::refused, "the lease is too old by now, or another primary has come back",
-                       "it is decided anew");
+        co_return fail(ErrorCode::refused, "the lease is about to expire, or another primary has appeared",
+                       "the agent will repeat the election");
     const std::string taken_back = "the old primary no longer allows the promotion of this standby";
     if (!request.only_while.empty()) {
         const auto name = postgres::Session::quote_literal(promoting_session(request.only_while));
-        const auto said = co_await local.order("say so on", "SET application_name = " + name);
+        const auto said = co_await local.order("set application_name on", "SET application_name = " + name);
         if (!said) co_return fail(said.error());
     }
-    const auto may = co_await local.get("ask", "SELECT 1" + while_it_lives(request.only_while));
+    const auto may = co_await local.get("query", "SELECT 1" + while_it_lives(request.only_while));
     if (!may) co_return fail(may.error());
     if (may->rows.empty()) co_return fail(ErrorCode::refused, taken_back);
     const auto& settings = site.server.settings();
@@ -67,7 +67,7 @@ Detail ask_for_promotion(Site& site, ServerConnection& local, const PromoteReque
     invocation.run_as = settings.run_as;
     invocation.c_locale = true;
     auto done = co_await run_promotion(site, std::move(invocation));
-    if (!done) done.error().hint = "GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer) TO pgcm's role";
+    if (!done) done.error().hint = "GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer) TO pgcm";
     co_return done;
 }
 
@@ -88,7 +88,7 @@ asio::awaitable<std::string> end_blocking_readers(ServerConnection& local) {
     const auto ended = co_await local.ask(sql);
     const auto count = ended ? ended->single().value_or("0") : "0";
     if (count == "0") co_return "";
-    co_return fmt::format("; sessions ended whose queries held the replay up: {}", count);
+    co_return fmt::format("; sessions terminated for blocking replay: {}", count);
 }
 
 // As long as the replay gets on: all WAL that is there is replayed first, which may take long after a lag.
@@ -115,31 +115,32 @@ Detail wait_for_promotion(Site& site, ServerConnection& local) {
         co_await pause_for(brief_pause);
     }
     co_return fail(ErrorCode::timeout,
-                   fmt::format("no primary, and nothing replayed, for {} ms: {}", site.command_timeout.count(), last),
-                   "the promotion was asked for and may still come about: WAL is replayed to its end first");
+                   fmt::format("the promotion has made no progress for {} ms: {}", site.command_timeout.count(), last),
+                   "the promotion was requested and may still complete; check the server log and restore_command");
 }
 
 // Without waiting for standbys, which may not be there yet; it replicates like any change.
 Detail leave_mark(ServerConnection& local, const PromoteRequest& request) {
-    const auto known = co_await local.get("ask for its last mark", postgres::read_setting(postgres::mark_setting));
+    const auto known =
+        co_await local.get("read the promotion marker of", postgres::read_setting(postgres::mark_setting));
     if (!known) co_return fail(known.error());
     const auto facts = co_await facts_of(local);
     if (!facts) co_return fail(facts.error());
     // A second one for the same timeline would make this node's standbys look as if they had another history.
     const auto last = postgres::parse_mark(known->single().value_or(""));
-    if (last && last->timeline == facts->timeline) co_return "there is one of this timeline";
+    if (last && last->timeline == facts->timeline) co_return "this timeline already has one";
     const PromotionMark mark{request.mark_id, facts->timeline.value_or(Timeline{}), request.term};
     const auto text = postgres::mark_text(mark, facts->lsn.value_or(Lsn{}));
     const auto done =
         co_await local.ask("SET synchronous_commit = local; ALTER ROLE CURRENT_USER SET pgcm.promotion = " +
                            postgres::Session::quote_literal(text));
-    if (!done) co_return fail(to_error(done.error(), "no mark of the promotion"));
+    if (!done) co_return fail(to_error(done.error(), "cannot write the promotion marker"));
     co_return text;
 }
 
 Detail forget_switchover(ServerConnection& local) {
     const auto asked =
-        co_await local.get("look for a request on", postgres::read_setting(postgres::switchover_setting));
+        co_await local.get("read the switchover request on", postgres::read_setting(postgres::switchover_setting));
     if (!asked) co_return fail(asked.error());
     if (asked->rows.empty()) co_return "there is none";
     co_return with_detail(co_await keep_role_setting(local, postgres::switchover_setting, ""), "cleared");
@@ -155,10 +156,10 @@ Detail take_back(Site& site) {
 }
 
 Done promote_standby(Site& site, OperationRunner& runner, ServerConnection& local, const PromoteRequest& request) {
-    auto done = co_await runner.step("settings", "have the settings that its replay needs",
+    auto done = co_await runner.step("settings", "check the settings that hot standby requires",
                                      [&] { return raise_settings(site, local); });
     if (done)
-        done = co_await runner.attempt("resume_replay", "resume the replay where it is paused",
+        done = co_await runner.attempt("resume_replay", "resume replay if it is paused",
                                        [&] { return resume_replay(local); });
     if (!done) co_return done;
 
@@ -176,9 +177,9 @@ Done promote_standby(Site& site, OperationRunner& runner, ServerConnection& loca
     }
     if (done || !request.allowed || done.error().code != ErrorCode::timeout) co_return done;
     // The lease does not wait for it, and others are elected then.
-    if (co_await runner.step("take_back", "take the promotion back by stopping the server",
+    if (co_await runner.step("take_back", "cancel the promotion by stopping the server",
                              [&] { return take_back(site); }))
-        done.error().hint = "the promotion was taken back: the server is stopped, and is started again as a standby";
+        done.error().hint = "the promotion was cancelled: the server was stopped and will restart as a standby";
     co_return done;
 }
 
@@ -189,7 +190,7 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
     ServerConnection local{co_await asio::this_coro::executor, site};
     // Each takes a while, and nobody can write meanwhile. Named: GCC 12 destroys what is among the arguments twice.
     using namespace asio::experimental::awaitable_operators;
-    auto asked = local.get("ask", "SELECT pg_catalog.pg_is_in_recovery()");
+    auto asked = local.get("query", "SELECT pg_catalog.pg_is_in_recovery()");
     auto written = runner.begin("promote");
     const auto both = co_await (std::move(asked) && std::move(written));
     const auto& recovery = std::get<0>(both);
@@ -201,8 +202,8 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
     else
         done = co_await promote_standby(site, runner, local, request);
     if (done && !request.mark_id.empty())
-        done = co_await runner.attempt("mark", "leave the mark of this promotion",
-                                       [&] { return leave_mark(local, request); });
+        done =
+            co_await runner.attempt("mark", "write the promotion marker", [&] { return leave_mark(local, request); });
     // What was asked of the last primary means nothing to this one.
     if (done && !request.only_mark)
         done = co_await runner.attempt("forget", "clear a request for a switchover",
@@ -210,7 +211,8 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
     // The slots first: the peers come for them at once, and a checkpoint may take minutes.
     for (const auto& slot : request.slots)
         if (done)
-            done = co_await runner.attempt("slot", "have the slot " + slot, [&] { return provide_slot(local, slot); });
+            done = co_await runner.attempt("slot", "create replication slot " + slot,
+                                           [&] { return provide_slot(local, slot); });
     if (!site.dry_run && local.session().connected()) {
         // After a promotion that was taken back this fails, and the restarted server keeps the suspension.
         const auto resumed = co_await resume_archive(site, local);

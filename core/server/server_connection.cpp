@@ -69,9 +69,10 @@ asio::awaitable<Result<ServerFacts>> facts_of(ServerConnection& peer) {
         " CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_current_wal_lsn() END,"
         " (SELECT timeline_id FROM pg_catalog.pg_control_checkpoint()),"
         " pg_catalog.date_part('epoch', pg_catalog.pg_postmaster_start_time())";
-    const auto table = co_await peer.get("look at", sql);
+    const auto table = co_await peer.get("query", sql);
     if (!table) co_return fail(table.error());
-    if (table->rows.size() != 1 || table->rows[0].size() != 6) co_return fail(peer.called() + " gave a strange answer");
+    if (table->rows.size() != 1 || table->rows[0].size() != 6)
+        co_return fail(peer.called() + " returned an unexpected result");
     const auto& row = table->rows[0];
     ServerFacts facts;
     facts.in_recovery = row[0] == "t";
@@ -87,7 +88,7 @@ asio::awaitable<Result<ServerFacts>> facts_of(ServerConnection& peer) {
 asio::awaitable<Result<std::string>> provide_slot(ServerConnection& peer, std::string slot) {
     const auto name = Session::quote_literal(slot);
     // PostgreSQL 12 has no wal_status.
-    const auto there = co_await peer.get("look at the slots of",
+    const auto there = co_await peer.get("read the replication slots of",
                                          "SELECT slot_type, active, pg_catalog.to_jsonb(s) ->> 'wal_status'"
                                          " FROM pg_catalog.pg_replication_slots s WHERE slot_name = " +
                                              name);
@@ -97,7 +98,7 @@ asio::awaitable<Result<std::string>> provide_slot(ServerConnection& peer, std::s
         const auto& row = there->rows[0];
         if (row[0] != "physical")
             co_return fail(ErrorCode::refused, fmt::format("the slot {} on {} is a logical one", slot, peer.called()));
-        if (row[2] != "lost" || row[1] == "t") co_return "the slot is there";
+        if (row[2] != "lost" || row[1] == "t") co_return "already exists";
         const auto dropped = co_await peer.order("drop a lost slot on",
                                                  fmt::format("SELECT pg_catalog.pg_drop_replication_slot({})", name));
         if (!dropped) co_return fail(dropped.error());
@@ -106,9 +107,10 @@ asio::awaitable<Result<std::string>> provide_slot(ServerConnection& peer, std::s
         co_await peer.ask(fmt::format("SELECT pg_catalog.pg_create_physical_replication_slot({}, true)", name));
     constexpr std::string_view duplicate_object = "42710";
     if (!made && made.error().sqlstate != duplicate_object)
-        co_return fail(to_error(made.error(), fmt::format("cannot make the slot {} on {}", slot, peer.called()),
+        co_return fail(to_error(made.error(),
+                                fmt::format("cannot create replication slot {} on {}", slot, peer.called()),
                                 peer.version(), "ALTER ROLE ... REPLICATION"));
-    co_return anew ? "it was lost, and made anew" : "made";
+    co_return anew ? "recreated, because it was invalidated" : "created";
 }
 
 asio::awaitable<Result<std::string>> drop_idle_slots(ServerConnection& peer, std::vector<std::string> slots) {

@@ -37,7 +37,7 @@ asio::awaitable<Result<void>> Shutdown::bring_down(BootTime immediate_at, BootTi
         if (tried && now >= give_up_at) {
             const auto left = processes();
             co_return fail(ErrorCode::timeout,
-                           left.empty() ? std::string{"it cannot be seen whether a process of the server is left"}
+                           left.empty() ? std::string{"cannot determine whether server processes are still running"}
                                         : fmt::format("{} processes of the server are left in spite of all signals, "
                                                       "one is {}",
                                                       left.size(), left.front()),

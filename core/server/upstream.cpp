@@ -44,9 +44,9 @@ asio::awaitable<Result<WalEnd>> end_of_wal(Site& site) {
                            "the local server", site.command_timeout};
     ReplayProgress progress{site, local, site.follow_check_after};
     for (;;) {
-        const auto system = co_await local.get("ask for the timeline of", "IDENTIFY_SYSTEM");
+        const auto system = co_await local.get("read the timeline of", "IDENTIFY_SYSTEM");
         if (!system) co_return fail(system.error());
-        const auto seen = co_await local.get("ask for the WAL of", sql);
+        const auto seen = co_await local.get("read the WAL position of", sql);
         if (!seen) co_return fail(seen.error());
         const auto& row = seen->rows.at(0);
         const auto replayed = parse_lsn(row.at(0).value_or("")), received = parse_lsn(row.at(1).value_or(""));
@@ -68,7 +68,7 @@ asio::awaitable<Result<WalEnd>> end_of_wal(Site& site) {
 asio::awaitable<Result<void>> await_wal(Site& site, ServerConnection& relay, Lsn wanted, milliseconds patience) {
     StallTimer timer{site.server.data().clock(), patience};
     for (;;) {
-        const auto seen = co_await relay.get("ask for the WAL of",
+        const auto seen = co_await relay.get("read the WAL position of",
                                              "SELECT greatest(pg_catalog.pg_last_wal_receive_lsn(),"
                                              " pg_catalog.pg_last_wal_replay_lsn())");
         if (!seen) co_return fail(seen.error());
@@ -142,7 +142,8 @@ asio::awaitable<Result<void>> compare_wal(Site& site, ServerConnection& primary,
     }
     // Nothing streams from there to this standby any more, so that it is rebuilt, as one that has parted.
     if (removed && !end->restores)
-        co_return fail(ErrorCode::parted, fmt::format("{} has no longer the {}", primary.called(), reached), hint);
+        co_return fail(ErrorCode::parted, fmt::format("{} has already removed the {}", primary.called(), reached),
+                       hint);
     co_return fail(postgres::to_error(
         failure,
         fmt::format("the {} of the local server cannot be compared with that of {}", reached, primary.called())));
@@ -175,9 +176,9 @@ asio::awaitable<Result<Conninfo>> conninfo_let_in(Site& site, const Conninfo& cu
     }
     if (unsure) co_return *unsure;
     co_return fail(ErrorCode::refused,
-                   fmt::format("{} does not let {} in for replication: {}", upstream.addresses().front().host,
+                   fmt::format("{} rejects replication connections of {}: {}", upstream.addresses().front().host,
                                first->get("user").value_or("the default role"), refusal.message),
-                   "postgres.replication_conninfo names the role and its password; pg_hba.conf must let it in");
+                   "check the role and password in postgres.replication_conninfo, and pg_hba.conf on that host");
 }
 
 Conninfo replication_conninfo(const Conninfo& current, const Conninfo& upstream, const std::string& replication,

@@ -146,7 +146,7 @@ TEST_F(OperationsTest, FollowsWithItsSlotAndWithoutThoseOfOthers) {
     FollowRequest request{p1.node, p1.conninfo(), "pgcm_slot", {"pgcm_p1", "pgcm_p3"}};
     auto report = loop.wait(follow(site, request));
     ASSERT_TRUE(report) << report.error().what;
-    EXPECT_EQ(find(*report, "slot")->detail, "made") << told(*report);
+    EXPECT_EQ(find(*report, "slot")->detail, "created") << told(*report);
     EXPECT_EQ(find(*report, "drop_slots")->detail, "2 dropped") << told(*report);
     EXPECT_EQ(slots(p2), "backup_x");
     EXPECT_EQ(slots(p1), "backup_x pgcm_slot");
@@ -163,7 +163,7 @@ TEST_F(OperationsTest, FollowsWithItsSlotAndWithoutThoseOfOthers) {
     lose(p1);
     report = loop.wait(follow(site, request));
     ASSERT_TRUE(report) << report.error().what;
-    EXPECT_EQ(find(*report, "slot")->detail, "it was lost, and made anew") << told(*report);
+    EXPECT_EQ(find(*report, "slot")->detail, "recreated, because it was invalidated") << told(*report);
     EXPECT_EQ(p1.ask(lost), "backup_y") << "not ours";
     expect_follows(p2, p1);
 
@@ -320,7 +320,7 @@ TEST_F(OperationsTest, FollowsAsARoleThatIsLetIn) {
     set("user=fresh password=another application_name=x");
     const auto refused = loop.wait(follow(third, request));
     ASSERT_FALSE(refused) << told(*refused);
-    EXPECT_NE(refused.error().what.find("does not let fresh in for replication"), std::string::npos)
+    EXPECT_NE(refused.error().what.find("rejects replication connections of fresh"), std::string::npos)
         << refused.error().what;
 }
 
@@ -363,7 +363,7 @@ TEST_F(OperationsTest, SetsSynchronousStandbyNames) {
     p1.ask("CREATE ROLE weak LOGIN");
     const auto denied = set("weak", "*");
     ASSERT_FALSE(denied);
-    EXPECT_EQ(denied.error().hint, "GRANT ALTER SYSTEM ON PARAMETER synchronous_standby_names TO pgcm's role");
+    EXPECT_EQ(denied.error().hint, "GRANT ALTER SYSTEM ON PARAMETER synchronous_standby_names TO pgcm");
 }
 
 TEST(ReplicationConninfo, KeepsTheUsersSettings) {

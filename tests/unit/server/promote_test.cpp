@@ -52,7 +52,7 @@ TEST_F(PromotionTest, PromotesThoughAQueryHoldsTheReplayUp) {
     site.local.set("user", "pgcm");  // with the rights that examples/least-privilege.sql gives
     const auto report = loop.wait(promote(site, {}));
     ASSERT_TRUE(report) << report.error().what;
-    EXPECT_NE(find(*report, "wait")->detail.find("held the replay up: 1"), std::string::npos) << told(*report);
+    EXPECT_NE(find(*report, "wait")->detail.find("blocking replay: 1"), std::string::npos) << told(*report);
     EXPECT_EQ(p2.ask("SELECT count(*) FROM t"), "0");
 }
 
@@ -128,7 +128,7 @@ TEST_F(PromotionTest, APromotionThatComesToNothingIsTakenBack) {
     const auto refused = loop.wait(promote(site, request));
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().code, ErrorCode::timeout);
-    EXPECT_NE(refused.error().what.find("nothing replayed"), std::string::npos) << refused.error().what;
+    EXPECT_NE(refused.error().what.find("no progress"), std::string::npos) << refused.error().what;
     EXPECT_TRUE(server_is_gone(real_place(p2.data_dir))) << "it would promote itself";
     p2.start();
     EXPECT_EQ(p2.ask("SELECT pg_is_in_recovery()"), "t");
