@@ -206,17 +206,15 @@ asio::awaitable<Answer<void>> Session::handshake() {
 // A pooler reports an invented pid at login, because it has not chosen a backend yet.
 asio::awaitable<Answer<void>> Session::meet_server(bool replication) {
     const int reported_pid = PQbackendPID(connection_.get());
-    const auto setup = setup_for_version(PQserverVersion(connection_.get()));
-    auto tables = co_await run(setup);
+    const int version = PQserverVersion(connection_.get());
+    std::vector<std::string> queries(1, setup_for_version(version));
+    if (replication && !replication_accepts_batches(version)) queries = split(queries.front(), ';');
 
-    // Replication sessions of early minor releases accept one statement at a time (FACTS.md 10).
-    if (replication && !tables && tables.error().reach == Reach::accepting) {
-        for (const auto& statement : split(setup, ';')) {
-            tables = co_await run(statement);
-            if (!tables) break;
-        }
+    Answer<std::vector<Table>> tables;
+    for (const auto& query : queries) {
+        tables = co_await run(query);
+        if (!tables) co_return tl::unexpected(tables.error());
     }
-    if (!tables) co_return tl::unexpected(tables.error());
     if (!tables->empty() && tables->back().single() == std::to_string(reported_pid)) co_return Answer<void>{};
     co_return tl::unexpected(
         Failure{Reach::rejecting,

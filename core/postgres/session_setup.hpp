@@ -19,6 +19,8 @@ inline constexpr std::string_view session_setup =
     "SET role = none; SET exit_on_error = off;"
     // A probe must not wait for the JIT compiler, a parallel worker or a temporary file.
     "SET jit = off; SET max_parallel_workers_per_gather = 0; SET work_mem = '32MB';"
+    // pgcm ignores notices. With debug messages, backends of PostgreSQL 12.3 crashed as they exited.
+    "SET client_min_messages = warning;"
     // Syntax and output formats.
     "SET standard_conforming_strings = on; SET array_nulls = on; SET transform_null_equals = off;"
     "SET quote_all_identifiers = off; SET bytea_output = hex; SET extra_float_digits = 1;"
@@ -26,5 +28,10 @@ inline constexpr std::string_view session_setup =
     // The server ends the sessions of a dead host and releases their locks (FACTS.md 12).
     "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5;"
     "SELECT pg_catalog.pg_backend_pid()";
+
+// Replication sessions of early minor releases accept only one statement at a time (FACTS.md 10).
+constexpr bool replication_accepts_batches(int version) {
+    return version >= 140002 || (version >= 130006 && version < 140000) || (version >= 120010 && version < 130000);
+}
 
 }  // namespace pgcm::postgres

@@ -47,14 +47,14 @@ SESSION_SETTINGS = {
     "enable_nestloop": "off",
     "from_collapse_limit": "1",
 }
-SERVER_SETTINGS = {"track_activities": "off", "track_counts": "off", "update_process_title": "off"}
+SERVER_SETTINGS = {"track_counts": "off", "update_process_title": "off"}
 
 VARIABLES = {
     "PGTARGETSESSIONATTRS": "read-write",
     "PGLOADBALANCEHOSTS": "invalid",
     "PGHOSTADDR": "invalid",
     "PGHOST": "/nonexistent",
-    "PGPORT": "invalid",
+    "PGPORT": "1",
     "PGDATABASE": "nonexistent",
     "PGUSER": "nonexistent",
     "PGOPTIONS": "-c nonexistent=1",
@@ -123,7 +123,8 @@ class SiteSettings(SiteScenario):
     def test_switchover_failover_and_rewind_with_all_of_them(self):
         self.set_for_pgcm(self.session_settings())
         for node in self.cluster:
-            alter_system(node, **SERVER_SETTINGS)
+            # Before PostgreSQL 14 pgcm requires track_activities, without which there are no wait events.
+            alter_system(node, track_activities="off" if self.cluster.version >= 14 else "on", **SERVER_SETTINGS)
         self.cluster.agents = self.cluster.agents[0], VARIABLES
         self.restart_agents(self.cluster)
         self.find_roles()
