@@ -1,13 +1,10 @@
 #pragma once
-// The children of another process, and how much I/O a process has done.
-#include <cstdint>
+// Finds what another process runs, such as the restore_command of a startup process.
 #include <vector>
 
 namespace pgcm {
 
+// The children of a single-threaded process. On Linux this is much cheaper than all_processes().
 std::vector<int> child_processes(int pid);
-
-// Bytes read and written since the process started. 0 if it is gone or may not be inspected.
-std::uint64_t io_bytes(int pid);
 
 }  // namespace pgcm

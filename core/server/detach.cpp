@@ -62,19 +62,19 @@ class Reading {
 // after the signal is one that it started with the new setting, and there is never more than one. Where it has still
 // WAL to replay, it does not look after the walreceiver, which goes on acknowledging: then that one is ended as the
 // startup process would do it.
-Done prove_end(Site& site, bool& archive_checked) {
+Done prove_end(Site& site, bool& archive_suspended) {
     const auto& clock = site.server.data().clock();
-    const auto check_archive_at = clock.now() + 1s;
+    auto check_archive_at = clock.now() + 1s;
     Reading reading;
     int first = 0;  // walreceiver since the signal
     ServerConnection local{co_await asio::this_coro::executor, site};
     ReplayProgress progress{site, local, site.command_timeout};
     while (!progress.stalled()) {
         // With a slow restore_command the startup process never waits between two attempts.
-        if (!archive_checked && clock.now() >= check_archive_at) {
-            archive_checked = true;
-            if (const auto bypassed = co_await bypass_slow_archive(site, local); !bypassed)
-                co_return fail(bypassed.error());
+        if (!archive_suspended && clock.now() >= check_archive_at) {
+            const auto suspended = co_await suspend_running_restore(site, local);
+            archive_suspended = suspended.value_or(false);
+            check_archive_at = clock.now() + 1s;
         }
         co_await progress.update();
         const auto startup = co_await look_at_startup(local);
@@ -124,10 +124,10 @@ Detail end_stream(Site& site, ServerConnection& local) {
     conninfo.set("host", no_host).set("hostaddr", "").set("port", "");
     const Parameters changed{{"primary_conninfo", conninfo.str()}};
     auto done = co_await alter_and_reload(local.session(), changed, site.command_timeout);
-    bool archive_checked = false;
-    if (done) done = co_await prove_end(site, archive_checked);
+    bool archive_suspended = false;
+    if (done) done = co_await prove_end(site, archive_suspended);
     // After a failure here, the next promote or follow resumes it.
-    if (archive_checked) (void)co_await resume_archive(site, local);
+    if (archive_suspended) (void)co_await resume_archive(site, local);
     co_return with_detail(done, before);
 }
 

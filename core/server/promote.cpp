@@ -150,7 +150,8 @@ Detail forget_switchover(ServerConnection& local) {
 Detail take_back(Site& site) {
     constexpr milliseconds timeout = 2s;  // the whole server may hang
     ServerConnection local{co_await asio::this_coro::executor, site.resolver, site.local, "the local server", timeout};
-    (void)co_await suspend_hung_archive(site, local);
+    // The restarted server would hang in the same command again.
+    (void)co_await suspend_running_restore(site, local);
     co_return with_detail(co_await site.server.stop(StopMode::immediate, site.command_timeout),
                           "no process of it is left");
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "os/process_activity.hpp"
 #include "os/process_tree.hpp"
 
 namespace pgcm::server {
@@ -11,19 +12,6 @@ namespace {
 
 // A failing restore_command may be called for ever, so activity alone extends a wait by at most this factor.
 constexpr int max_timeouts_without_replay = 10;
-
-// Changes when the process or a descendant does I/O, starts or ends.
-std::string activity_below(int root) {
-    constexpr std::size_t max_processes = 64;
-    std::string activity;
-    std::vector<int> tree{root};
-    for (std::size_t i = 0; i < std::min(tree.size(), max_processes); ++i) {
-        activity += fmt::format("{}:{} ", tree[i], io_bytes(tree[i]));
-        const auto children = child_processes(tree[i]);
-        tree.insert(tree.end(), children.begin(), children.end());
-    }
-    return activity;
-}
 
 }  // namespace
 
@@ -64,14 +52,24 @@ asio::awaitable<void> ReplayProgress::update() {
     const auto state = co_await read_replay_state(site_, local_);
     if (!state) co_return;
     const auto position = to_string(state->replayed);
+    const auto io = state->startup_pid == 0 ? 0 : activity_of_tree(state->startup_pid).bytes;
     replay_.observe(position);
-    activity_.observe(state->startup_pid == 0 ? position : position + activity_below(state->startup_pid));
-    restoring_ = state->restore_pid != 0;
+    activity_.observe(fmt::format("{} {} {}", position, state->restore_pid, io));
+
+    if (state->replayed != last_.replayed) fruitless_restores_ = 0;
+    if (state->restore_pid != 0 && state->restore_pid != last_.restore_pid) ++fruitless_restores_;
+    last_ = *state;
     if (state->waits_for_wal) idle_ += std::min<nanoseconds>(elapsed, 1s);  // the caller may have been busy
 }
 
+bool ReplayProgress::polls_archive_at(Lsn replayed) const {
+    // More calls than the next record can need, even if it spans segments and a timeline switch.
+    constexpr int many_calls = 6;
+    return replayed == last_.replayed && fruitless_restores_ >= many_calls;
+}
+
 bool ReplayProgress::stalled() const {
-    const bool restore_has_time = restoring_ && activity_.stalled_for() < site_.command_timeout;
+    const bool restore_has_time = last_.restore_pid != 0 && activity_.stalled_for() < site_.command_timeout;
     return idle_ >= timeout_ || replay_.expired() || (activity_.expired() && !restore_has_time);
 }
 

@@ -23,6 +23,9 @@ class ReplayProgress {
     // Cheap enough for a polling loop: it queries the server only a few times a second.
     asio::awaitable<void> update();
     bool stalled() const;
+    // Whether the WAL ends at that position, although the startup process never waits for more. It does not if a round
+    // of restore_command takes longer than wal_retrieve_retry_interval.
+    bool polls_archive_at(Lsn replayed) const;
 
   private:
     Site& site_;
@@ -32,7 +35,8 @@ class ReplayProgress {
     StallTimer replay_, activity_;
     BootTime updated_at_;
     nanoseconds idle_{0};
-    bool restoring_ = false;
+    ReplayState last_;
+    int fruitless_restores_ = 0;  // calls of restore_command since the last replayed record
 };
 
 }  // namespace pgcm::server

@@ -145,13 +145,16 @@ Detail bypass_slow_archive(Site& site, ServerConnection& local) {
     }
 }
 
-Done suspend_hung_archive(Site& site, ServerConnection& local) {
+asio::awaitable<Result<bool>> suspend_running_restore(Site& site, ServerConnection& local) {
     const auto state = co_await read_replay_state(site, local);
     if (!state) co_return fail(state.error());
     const auto setting = co_await read_restore_setting(local);
     if (!setting) co_return fail(setting.error());
-    if (state->restore_pid == 0 || !setting->can_suspend) co_return Result<void>{};
-    co_return co_await suspend_restore(site, local, *setting);
+    if (state->restore_pid == 0 || !setting->can_suspend) co_return false;
+
+    const auto done = co_await suspend_restore(site, local, *setting);
+    if (!done) co_return fail(done.error());
+    co_return true;
 }
 
 Done resume_archive(Site& site, ServerConnection& local) {

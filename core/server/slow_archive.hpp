@@ -14,8 +14,8 @@ namespace pgcm::server {
 // case.
 Detail bypass_slow_archive(Site& site, ServerConnection& local);
 
-// Suspends a restore_command that is running, so that the server does not hang in it again after a restart.
-Done suspend_hung_archive(Site& site, ServerConnection& local);
+// Suspends restore_command if a call is running, and returns whether it did. That call is not interrupted.
+asio::awaitable<Result<bool>> suspend_running_restore(Site& site, ServerConnection& local);
 
 // Restores the original setting, if it is suspended.
 Done resume_archive(Site& site, ServerConnection& local);

@@ -50,16 +50,18 @@ asio::awaitable<Result<WalEnd>> end_of_wal(Site& site) {
         if (!seen) co_return fail(seen.error());
         const auto& row = seen->rows.at(0);
         const auto replayed = parse_lsn(row.at(0).value_or("")), received = parse_lsn(row.at(1).value_or(""));
-        if (replayed && (row.at(4) == "t" || received)) {
+        const bool all_replayed = row.at(4) == "t" || (replayed && progress.polls_archive_at(*replayed));
+        if (replayed && (all_replayed || received)) {
             const auto timeline = std::strtoul(system->rows.at(0).at(1).value_or("0").c_str(), nullptr, 10);
             // Of a record that was received in part, the other part may have come about differently.
-            const auto end = row.at(4) == "t" ? *replayed : std::max(*replayed, *received);
+            const auto end = all_replayed ? *replayed : std::max(*replayed, *received);
             co_return WalEnd{Timeline{static_cast<std::uint32_t>(timeline)}, end,
                              std::strtoull(row.at(2).value_or("0").c_str(), nullptr, 10), row.at(3) == "t"};
         }
         co_await progress.update();
         if (progress.stalled())
-            co_return fail(ErrorCode::timeout, "the local server makes no progress in replaying its local WAL");
+            co_return fail(ErrorCode::timeout, "the local server makes no progress in replaying its local WAL",
+                           "see the server log; PostgreSQL 12 and 13 need ALTER SYSTEM SET track_activities = on");
         co_await pause_for(50ms);
     }
 }

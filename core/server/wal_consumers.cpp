@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <csignal>
 
-#include "os/process_tree.hpp"
+#include "os/process_activity.hpp"
 #include "server/stall_timer.hpp"
 
 namespace pgcm::server {
@@ -51,7 +51,7 @@ asio::awaitable<void> disconnect_stalled_consumers(Site& site, WalConsumers cons
 
         std::erase_if(remaining,
                       [&](const WalConsumer& consumer) { return !is_server_process(consumer.pid, directory); });
-        idle.observe(fmt::format("{} {}", io_bytes(consumers.checkpointer_pid), disconnected.size()));
+        idle.observe(fmt::format("{} {}", activity_of(consumers.checkpointer_pid).bytes, disconnected.size()));
         if (!idle.expired()) continue;
 
         // A logical walsender blocks the shutdown checkpoint, for which healthy standbys are waiting. So it goes first.

@@ -28,6 +28,16 @@ class ArchiveScenario(SiteScenario):
         return new
 
 
+class Remote(ArchiveScenario):
+    def test_restarted_standby_streams_again(self):
+        """The archive works, but takes longer than wal_retrieve_retry_interval to report a missing file."""
+        self.set_restore_command("sleep 0.3; exit 1")
+        standby = self.standbys[0]
+        standby.crash()
+        self.cluster.healthy()
+        self.assertNotIn("pg_basebackup", standby.log())
+
+
 class Failing(ArchiveScenario):
     def test_promotion_stops_asking_the_archive(self):
         self.set_restore_command("sleep 4; exit 1")

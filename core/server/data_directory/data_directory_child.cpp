@@ -41,6 +41,13 @@ asio::awaitable<Result<T>> answer_as(asio::awaitable<Result<Json>> asked) {
     }
 }
 
+Result<void> remove_from_auto_conf(const std::string& directory, const std::string& name) {
+    const auto path = directory + "/postgresql.auto.conf";
+    const auto text = read_file(path);
+    if (!text) return fail(text.error());
+    return write_file(path, without_parameters(text->value_or(""), {name}));
+}
+
 }  // namespace
 
 DataDirectory::DataDirectory(ServerSettings settings, std::string state_dir, const Clock& clock,
@@ -208,6 +215,9 @@ asio::awaitable<Result<void>> DataDirectory::clear_signals() {
 }
 asio::awaitable<Result<void>> DataDirectory::set_parameters(Parameters parameters) {
     return call(change(), server::set_parameters, settings_.data_dir, std::move(parameters));
+}
+asio::awaitable<Result<void>> DataDirectory::reset_parameter(std::string name) {
+    return call(change(), remove_from_auto_conf, settings_.data_dir, std::move(name));
 }
 asio::awaitable<Result<void>> DataDirectory::mark_rewinding(std::string why) {
     return call(change(), server::mark_rewinding, files(), std::move(why));

@@ -46,6 +46,7 @@ class DataDirectory {
     asio::awaitable<Result<std::string>> kept_upstream();
     asio::awaitable<Result<void>> clear_signals();
     asio::awaitable<Result<void>> set_parameters(Parameters parameters);
+    asio::awaitable<Result<void>> reset_parameter(std::string name);
     asio::awaitable<Result<void>> mark_rewinding(std::string why);
     asio::awaitable<Result<void>> clear_rewinding();
     asio::awaitable<Result<void>> save_configuration();
