@@ -32,7 +32,7 @@ class Role(Scenario):
         else:
             until(lambda: f"{other.name} tells what it needs\n{other.log()}",
                   lambda: "follow failed" in other.log() and "before PostgreSQL 15 this needs a superuser" in other.log())
-            self.assertIn("no mark of the promotion: permission denied", new.log())
+            self.assertIn("cannot write the promotion marker: permission denied", new.log())
             self.cluster.start_agents(old)  # the server is down: its file is written, which needs no role
             until(lambda: f"{old.name} streams from {new.name}\n{old.log()}",
                   lambda: old.name in self.cluster.streaming(new))

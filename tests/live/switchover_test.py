@@ -90,6 +90,7 @@ class Any(Switchover):
     def test_one_at_a_time(self):
         old = self.cluster.settle()
         new, third = self.others(old)
+        until("all agents are connected", lambda: self.switch(third, "--to", third.name, "--dry-run").code == 0)
         old.agent.send_signal(signal.SIGSTOP)  # it would begin
         try:
             self.ask(old, new, seconds=60)
