@@ -44,15 +44,15 @@ int exit_of_agent(const Result<int>& ended) {
 }  // namespace
 
 Command add_service(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("service", "Run the agent as a service of Windows");
+    auto* command = app.add_subcommand("service", "Run the agent as a Windows service");
     auto name = std::make_shared<std::string>("pgcm");
-    command->add_option("--name", *name, "Its name; for more than one node on this host")->type_name("NAME");
+    command->add_option("--name", *name, "Service name, for several nodes on one host")->type_name("NAME");
     command->require_subcommand(1);
     const auto add = [&](const char* word, const char* help) { return command->add_subcommand(word, help); };
-    const auto* install = add("install", "Start the agent with the system, and again after a failure");
-    const auto* start = add("start", "Start it now");
-    const auto* stop = add("stop", "Stop it; the server of a primary is stopped when its lease ends");
-    const auto* remove = add("remove", "Stop it, and forget it");
+    const auto* install = add("install", "Register the service, to start at boot and restart after a failure");
+    const auto* start = add("start", "Start the service");
+    const auto* stop = add("stop", "Stop the service; a primary is fenced when its lease expires");
+    const auto* remove = add("remove", "Stop and unregister the service");
     add("run", "Called by Windows")->group("");
     return {command, [=, &options]() -> Result<int> {
                 Result<void> did;

@@ -71,11 +71,9 @@ Gaps gaps_of(const Published& snapshot, BootTime now) {
     gaps["by"] = seen.view.local ? "as seen by " + escape_html(seen.view.local->str())
                                  : std::string("as seen from a host without a node");
     gaps["tone"] = fresh ? tone_of(seen.verdict) : "bad";
-    gaps["verdict"] = fresh ? escape_html(verdict)
-                            : fmt::format(
-                                  "Last seen {} ago: the agent has not looked since, and all below may have "
-                                  "changed.",
-                                  age);
+    gaps["verdict"] =
+        fresh ? escape_html(verdict)
+              : fmt::format("Last seen {} ago: the agent has stopped probing; this data may be stale.", age);
     gaps["seen"] = "seen " + age + " ago";
     gaps["freshness"] = fresh ? "fresh" : "old";
     if (seen.alerts.empty()) gaps["no-alerts"] = " hidden";
@@ -116,7 +114,7 @@ std::string page(const Published* snapshot, BootTime now) {
     return filled(page_template(), {{"title", "pgcm"},
                                     {"cluster", "pgcm"},
                                     {"tone", "warn"},
-                                    {"verdict", "Nothing was observed yet."},
+                                    {"verdict", "Waiting for the first probe."},
                                     {"freshness", "fresh"},
                                     {"no-alerts", " hidden"}});
 }

@@ -27,7 +27,7 @@ tests:
         alertname: PgcmAgentSilent
         exp_alerts:
           - exp_labels: {severity: critical, job: pgcm, instance: p1}
-            exp_annotations: {summary: "The agent at p1 does not look at its cluster any more"}
+            exp_annotations: {summary: "The agent at p1 is down or has stopped probing"}
       - {eval_time: 130s, alertname: PgcmManyPrimaries, exp_alerts: []}
   - interval: 10s
     name: two primaries, a lagging standby and a standing alert
@@ -45,7 +45,7 @@ tests:
         alertname: PgcmManyPrimaries
         exp_alerts:
           - exp_labels: {severity: critical, scope: orders}
-            exp_annotations: {summary: "orders has 2 primaries: what is written may be lost"}
+            exp_annotations: {summary: "orders has 2 primaries: writes may be lost"}
       - eval_time: 6m
         alertname: PgcmStandbyLags
         exp_alerts:

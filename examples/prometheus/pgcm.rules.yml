@@ -7,7 +7,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "The agent at {{ $labels.instance }} does not look at its cluster any more"
+          summary: "The agent at {{ $labels.instance }} is down or has stopped probing"
       - alert: PgcmNoPrimary
         expr: max by (scope) (pgcm_primaries_in_view) == 0
         for: 15s
@@ -18,7 +18,7 @@ groups:
         expr: max by (scope) (pgcm_primaries_in_view) > 1 or sum by (scope) (patroni_primary) > 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.scope }} has {{ $value }} primaries: what is written may be lost"
+          summary: "{{ $labels.scope }} has {{ $value }} primaries: writes may be lost"
       - alert: PgcmCriticalAlert
         expr: max by (scope, code, node) (pgcm_alert{severity="critical"}) > 0
         for: 30s
@@ -59,4 +59,4 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The agent of {{ $labels.name }} takes long over its turns"
+          summary: "The agent loop on {{ $labels.name }} is slow"

@@ -19,7 +19,7 @@ function head() {
   const tone = old ? "bad" : tones[status.verdict] ?? "bad";
   show(at("verdict"), text);
   at("verdict").className = `verdict ${tone}`;
-  show(at("seen"), old ? "the agent is silent; all below may have changed" : `seen ${when} ago`);
+  show(at("seen"), old ? "the agent is not responding; this data may be stale" : `seen ${when} ago`);
   at("main").className = old ? "old" : "fresh";
   document.title = `${status?.cluster ?? "pgcm"}: ${text}`;
 }
@@ -99,7 +99,7 @@ function decision(told) {
   };
   parts.push(list(told.reasons));
   for (const candidate of told.election?.candidates ?? []) {
-    const rank = candidate.eligible ? `candidate ${candidate.rank + 1}` : "no candidate";
+    const rank = candidate.eligible ? `candidate ${candidate.rank + 1}` : "not eligible";
     parts.push(element("h3", `${candidate.node}: ${rank}`), list(candidate.reasons));
   }
   at("decision-text").replaceChildren(...parts);

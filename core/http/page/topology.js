@@ -72,7 +72,7 @@ function card({ node, x, y }, status) {
 
 function told(status) {
   return status.nodes.map((node) => {
-    const flow = node.follows ? `, ${node.streaming ? "streams from" : "points at"} ${node.follows}` : "";
+    const flow = node.follows ? `, ${node.streaming ? "streams from" : "not streaming from"} ${node.follows}` : "";
     const lag = node.lag_bytes === null ? "" : `, ${bytes(node.lag_bytes)} behind`;
     return `${node.node}: ${node.reach === "accepting" ? node.role : node.reach}${flow}${lag}`;
   }).concat(status.majority?.text ?? []).join("; ");
