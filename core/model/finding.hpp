@@ -55,8 +55,6 @@ enum class FindingCode {
     superuser_needed,
     alter_system_off,
     connect_public,
-    statement_timeout_short,
-    idle_timeout_short,
     // durability and availability
     fsync_off,
     synchronous_commit_low,
@@ -72,6 +70,13 @@ enum class FindingCode {
     settings_broken,
     restart_pending,
     logical_slots_missing,
+    // settings that interfere with the agents
+    recovery_target_set,
+    promote_trigger_set,
+    receiver_status_off,
+    slot_timeout_set,
+    track_activities_off,
+    query_size_low,
 };
 
 // What was found on a server, as facts; preflight/check_messages makes a Finding of it.

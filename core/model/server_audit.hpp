@@ -43,6 +43,14 @@ struct Archiver {
     bool operator==(const Archiver&) const = default;
 };
 
+// The entry of the configuration files that takes effect at the next start.
+struct FileEntry {
+    std::string value;
+    std::string file;
+    bool operator==(const FileEntry&) const = default;
+};
+using FileEntries = std::map<std::string, FileEntry>;  // by the name of the setting, in lower case
+
 // Of a node or a witness that let us in; what could not be asked is empty.
 struct ServerAudit {
     NodeName node;
@@ -58,6 +66,7 @@ struct ServerAudit {
     std::optional<Archiver> archiver;
     std::optional<std::vector<HbaRule>> hba;              // empty: our role may not read it
     std::optional<std::vector<std::string>> file_errors;  // of the configuration files, where our role may read them
+    std::optional<FileEntries> recovery_entries;          // recovery_target*, likewise
     std::optional<ReplicationTest> replication_test;
 
     // Null when it is not known.
@@ -85,7 +94,6 @@ struct Checkup {
     // The addresses under which the nodes reach one another, looked up from this host.
     std::map<NodeName, std::vector<std::string>> addresses;
     std::string replication_user;  // as whom standbys stream
-    milliseconds command_timeout{60'000};
     bool operator==(const Checkup&) const = default;
 
     const ServerAudit* find(const NodeName& name) const {

@@ -13,7 +13,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::string_view settings_of_all = "'statement_timeout', 'idle_session_timeout'";
+constexpr std::string_view settings_of_all = "'track_activities'";
 
 // All that preflight/diagnose has a word on. primary_conninfo is left out: it may hold a password.
 constexpr std::string_view settings_of_nodes =
@@ -22,8 +22,16 @@ constexpr std::string_view settings_of_nodes =
     " 'archive_command', 'archive_library', 'allow_alter_system', 'recovery_min_apply_delay', 'restore_command', "
     "'listen_addresses', 'synchronous_standby_names', "
     "'synchronous_commit',"
-    " 'statement_timeout', 'idle_session_timeout', 'wal_retrieve_retry_interval', 'max_connections',"
-    " 'max_worker_processes', 'max_prepared_transactions', 'max_locks_per_transaction', 'data_directory'";
+    " 'track_activities', 'track_activity_query_size', 'wal_retrieve_retry_interval', 'max_connections',"
+    " 'max_worker_processes', 'max_prepared_transactions', 'max_locks_per_transaction', 'data_directory',"
+    " 'recovery_target', 'recovery_target_lsn', 'recovery_target_name', 'recovery_target_time', 'recovery_target_xid',"
+    " 'recovery_target_action', 'promote_trigger_file', 'wal_receiver_status_interval',"
+    " 'idle_replication_slot_timeout'";
+
+// pg_settings shows only what the server was started with. Of several entries for a setting, the last one counts.
+constexpr std::string_view recovery_entries_sql =
+    "SELECT coalesce(json_agg(e), '[]') FROM (SELECT DISTINCT ON (1) lower(name COLLATE \"C\") AS name, setting,"
+    " sourcefile FROM pg_file_settings WHERE name ~* '^recovery_target' ORDER BY 1, seqno DESC) e";
 
 constexpr std::string_view roles = "'pg_monitor', 'pg_checkpoint', 'pg_signal_backend', 'pg_use_reserved_connections'";
 
@@ -74,6 +82,16 @@ HbaRule to_rule(const json& row) {
     const auto text = [&](const char* key) { return row.at(key).is_null() ? "" : row.at(key).get<std::string>(); };
     return {text("type"),    texts(row.at("database")), texts(row.at("user_name")), text("address"),
             text("netmask"), text("auth_method"),       texts(row.at("options"))};
+}
+
+Result<FileEntries> read_file_entries(std::string_view text) try {
+    FileEntries entries;
+    for (const auto& row : json::parse(text))
+        entries.emplace(row.at("name").get<std::string>(),
+                        FileEntry{row.at("setting").get<std::string>(), row.at("sourcefile").get<std::string>()});
+    return entries;
+} catch (const std::exception& error) {
+    return fail(std::string("could not parse the recovery settings in pg_file_settings: ") + error.what());
 }
 
 using postgres::Conninfo;
@@ -133,6 +151,9 @@ asio::awaitable<void> ask(Session& session, ServerAudit& seen, milliseconds time
     if (rules) keep(read_hba(*rules), seen.hba, seen.trouble);
     const auto errors = co_await ask_files(session, file_errors_sql(), timeout, seen);
     if (errors) keep(read_file_errors(*errors), seen.file_errors, seen.trouble);
+    std::string entries_sql{recovery_entries_sql};
+    const auto entries = co_await ask_files(session, std::move(entries_sql), timeout, seen);
+    if (entries) keep(read_file_entries(*entries), seen.recovery_entries, seen.trouble);
 }
 
 asio::awaitable<void> audit_one(const AuditedServer& audited, postgres::Resolver& resolver, milliseconds timeout,
@@ -197,7 +218,7 @@ Result<void> read_audit(std::string_view text, ServerAudit& audit) try {
         audit.archiver->last_failed = archiver.at("last_failed").get<std::string>();
     return {};
 } catch (const std::exception& error) {
-    return fail(std::string("the server's answer to the examination makes no sense: ") + error.what());
+    return fail(std::string("could not parse the server's settings and privileges: ") + error.what());
 }
 
 std::string hba_sql() {
@@ -216,7 +237,7 @@ std::string file_errors_sql() {
 Result<std::vector<std::string>> read_file_errors(std::string_view text) try {
     return texts(json::parse(text));
 } catch (const std::exception& error) {
-    return fail(std::string("the server's answer about its configuration files makes no sense: ") + error.what());
+    return fail(std::string("could not parse pg_file_settings: ") + error.what());
 }
 
 Result<std::vector<HbaRule>> read_hba(std::string_view text) try {
@@ -224,7 +245,7 @@ Result<std::vector<HbaRule>> read_hba(std::string_view text) try {
     for (const auto& row : json::parse(text)) rules.push_back(to_rule(row));
     return rules;
 } catch (const std::exception& error) {
-    return fail(std::string("the server's answer about pg_hba.conf makes no sense: ") + error.what());
+    return fail(std::string("could not parse pg_hba_file_rules: ") + error.what());
 }
 
 }  // namespace pgcm::monitor

@@ -22,7 +22,7 @@ asio::awaitable<std::vector<ServerAudit>> audit(std::vector<AuditedServer> audit
 
 // --- what is asked, by the server's version, and how the answers become a ServerAudit
 
-// One statement, one row, one JSON object; needs no grant. A witness is asked for its database and its timeouts.
+// One statement, one row, one JSON object; needs no grant. A witness is asked for its database and track_activities.
 std::string audit_sql(int server_version, bool witness);
 Result<void> read_audit(std::string_view json, ServerAudit& examination);
 

@@ -33,7 +33,6 @@ class CheckupRun {
         : config_(config), clock_(clock), observer_(io.get_executor(), config, clock) {}
 
     asio::awaitable<CheckResults> run() {
-        checkup_.command_timeout = config_.command_timeout;
         if (config_.local) co_await look_at_host();
         co_await observer_.look(true);
         const auto view = observer_.view();

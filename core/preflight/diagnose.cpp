@@ -139,6 +139,7 @@ CheckResults diagnose(const View& view, const Checkup& checkup, const Policy& po
     check_slots(context);
     check_rejoin(context);
     check_role(context);
+    check_settings(context);
     check_promises(context);
     std::stable_sort(context.found.begin(), context.found.end(),
                      [](const CheckResult& a, const CheckResult& b) { return a.severity > b.severity; });

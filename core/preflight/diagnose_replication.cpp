@@ -110,6 +110,7 @@ void compare_clients(PreflightContext& context, const ServerAudit& server) {
     for (const auto& rule : *primary->hba) {
         const auto client = client_of(rule);
         if (!client || client->user == server.role || client->user == context.checkup.replication_user) continue;
+        if (client->user == "pgcm_join") continue;  // the agents add and remove its entry, each in its own time
         if (admits(*primary->hba, *client) == false || admits(*server.hba, *client) != false) continue;
         const auto address = rule.netmask.empty() ? rule.address : rule.address + "/" + rule.netmask;
         return context.raise(hba_clients, warning, server.node,

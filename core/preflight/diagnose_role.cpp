@@ -22,13 +22,13 @@ std::string refused(const std::map<std::string, bool>& may, std::initializer_lis
 void check_roles(PreflightContext& context, const Grants& grants) {
     const auto lacks = [&](const char* role) { return !refused(grants.roles, {role}).empty(); };
     if (lacks("pg_monitor"))
-        missing(context, critical, "pg_monitor", "reading primary_conninfo and what the walreceiver does");
+        missing(context, critical, "pg_monitor", "reading primary_conninfo and pg_stat_wal_receiver");
     if (lacks("pg_checkpoint"))
         missing(context, warning, "pg_checkpoint", "the CHECKPOINT after a promotion, which pg_rewind needs");
     if (lacks("pg_signal_backend"))
-        missing(context, warning, "pg_signal_backend", "a promotion while a query holds the replay up");
+        missing(context, warning, "pg_signal_backend", "terminating queries that block a promotion");
     if (lacks("pg_use_reserved_connections"))
-        missing(context, notice, "pg_use_reserved_connections", "logging in when the connections are taken");
+        missing(context, notice, "pg_use_reserved_connections", "connecting to a server that is out of connections");
 }
 
 void check_functions(PreflightContext& context, const Grants& grants) {
@@ -37,7 +37,7 @@ void check_functions(PreflightContext& context, const Grants& grants) {
         if (!list.empty()) missing(context, severity, "EXECUTE ON FUNCTION " + list, purpose);
     };
     wanted({"pg_promote(boolean, integer)", "pg_wal_replay_resume()"}, warning, "a promotion");
-    wanted({"pg_reload_conf()"}, critical, "letting a changed setting take effect");
+    wanted({"pg_reload_conf()"}, critical, "reloading the configuration");
     if (context.rewinds())
         wanted({"pg_ls_dir(text, boolean, boolean)", "pg_stat_file(text, boolean)", "pg_read_binary_file(text)",
                 "pg_read_binary_file(text, bigint, bigint, boolean)"},
@@ -56,21 +56,19 @@ void check_parameters(PreflightContext& context, const Grants& grants) {
         return context.raise(superuser_needed, critical, context.reference->node, {{"role", context.reference->role}});
     const auto list = refused(grants.parameters, {"synchronous_standby_names", "primary_conninfo", "primary_slot_name",
                                                   "wal_retrieve_retry_interval"});
-    if (!list.empty())
-        missing(context, critical, "ALTER SYSTEM ON PARAMETER " + list, "following, and synchronous standbys");
+    if (!list.empty()) missing(context, critical, "ALTER SYSTEM ON PARAMETER " + list, "managing replication settings");
     auto convenient =
         refused(grants.parameters, {"recovery_min_apply_delay", "max_connections", "max_worker_processes",
                                     "max_wal_senders", "max_prepared_transactions", "max_locks_per_transaction"});
     if (!convenient.empty())
-        missing(context, notice, "ALTER SYSTEM ON PARAMETER " + convenient, "pgcm settings, and standbys with a delay");
+        missing(context, notice, "ALTER SYSTEM ON PARAMETER " + convenient, "pgcm settings and delayed standbys");
     constexpr int with_failover_slots = 170000;
     const auto logical =
         refused(grants.parameters, {"sync_replication_slots", "hot_standby_feedback", "synchronized_standby_slots"});
     if (!logical.empty() && node != nullptr && node->server_version >= with_failover_slots)
         missing(context, notice, "ALTER SYSTEM ON PARAMETER " + logical, "logical replication after a failover");
     if (!refused(grants.settable, {"pgcm.promotion"}).empty())
-        missing(context, critical, "SET ON PARAMETER \"pgcm.promotion\"",
-                "the mark by which two promotions to one timeline are told apart");
+        missing(context, critical, "SET ON PARAMETER \"pgcm.promotion\"", "writing the promotion marker");
 }
 
 // Any role with CONNECT can take an advisory lock (FACTS.md 30).
@@ -83,27 +81,10 @@ void check_connect(PreflightContext& context) {
     }
 }
 
-// Witnesses have roles of their own.
-void check_timeouts(PreflightContext& context) {
-    const auto between_looks = context.policy.scan_period + context.policy.probe_timeout;
-    for (const auto& server : context.checkup.servers) {
-        if (!server.witness && &server != context.reference) continue;
-        const auto statement = number(server, "statement_timeout").value_or(0);
-        if (!server.witness && statement > 0 && statement < context.checkup.command_timeout.count())
-            context.raise(statement_timeout_short, warning, server.node,
-                          {{"value_ms", statement}, {"database", server.database}, {"role", server.role}});
-        const auto idle = number(server, "idle_session_timeout").value_or(0);
-        if (idle > 0 && idle <= between_looks.count())
-            context.raise(idle_timeout_short, warning, server.node,
-                          {{"value_ms", idle}, {"database", server.database}, {"role", server.role}});
-    }
-}
-
 }  // namespace
 
 void check_role(PreflightContext& context) {
     check_connect(context);
-    check_timeouts(context);
     check_alter_system(context);
     if (context.reference == nullptr) return;
     const auto& grants = *context.reference->grants;

@@ -60,8 +60,8 @@ void add(std::string& out, const Told& told, const output::Style& style) {
 std::string findings_text(const std::string& file, bool asked, const std::vector<Finding>& findings,
                           const output::Style& style) {
     if (findings.empty())
-        return fmt::format("{}: valid, everything it names is there{}\n", printable(file),
-                           asked ? ", and nothing stands in the way of a failover or a rejoin" : "");
+        return fmt::format("{}: valid, all referenced files and programs exist{}\n", printable(file),
+                           asked ? ", and no problems were found on the servers" : "");
     const auto all = by_node(findings);
     std::string text = fmt::format("{}: {} finding{}\n", printable(file), all.size(), all.size() == 1 ? "" : "s");
     for (const auto& told : all) add(text, told, style);

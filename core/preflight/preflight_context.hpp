@@ -40,6 +40,7 @@ void check_replication(PreflightContext& context);  // whether standbys can stre
 void check_slots(PreflightContext& context);
 void check_rejoin(PreflightContext& context);
 void check_role(PreflightContext& context);
+void check_settings(PreflightContext& context);
 void check_promises(PreflightContext& context);  // durability and availability
 
 }  // namespace pgcm::preflight

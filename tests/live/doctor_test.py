@@ -94,7 +94,7 @@ class Doctor(Scenario):
         for node in self.cluster:
             self.assertEqual(self.check(node, 0), [])
         table = self.cluster.pgcm(self.p2, "config", "check", "--table").expect(0)
-        self.assertIn("nothing stands in the way", table.out)
+        self.assertIn("no problems were found", table.out)
 
     def test_nothing_is_written(self):
         def everything():
@@ -138,7 +138,7 @@ class Doctor(Scenario):
                                                 ("archiver_idle", "p1"), ("restart_pending", "p2"),
                                                 ("slots_few", "p3")})
         self.assert_told(findings, "slots_few", "critical", ["ALTER SYSTEM SET max_replication_slots = '6'"],
-                         "then restart this server")
+                         "then restart the server: pgcm restart p3")
         self.p1.sql("ALTER SYSTEM SET archive_command = 'false'")
         self.cure([finding for finding in findings if finding["code"] != "archiver_idle"])
         self.p1.sql("SELECT pg_switch_wal()")
@@ -159,11 +159,51 @@ class Doctor(Scenario):
         self.cure([finding for finding in findings if finding["code"] == "standby_setting_low"])
         self.assert_well()
 
-    def test_timeouts_of_the_role(self):
-        self.p1.sql("ALTER ROLE pgcm SET statement_timeout = '5s'")
-        self.p1.sql("ALTER ROLE pgcm IN DATABASE pgcm SET idle_session_timeout = '400ms'")
+    def recovery_targets(self):
+        return [finding for finding in self.check() if finding["code"] == "recovery_target_set"]
+
+    def test_recovery_targets_of_an_old_restore(self):
+        """On the primary they are only in the file. The standby runs with its target until it is restarted."""
+        self.p1.sql("ALTER SYSTEM SET recovery_target_time = '2020-01-01 00:00:00+00'")
+        self.p1.sql("ALTER SYSTEM SET recovery_target_action = 'promote'")
+        self.p3.sql("ALTER SYSTEM SET recovery_target_name = 'before the upgrade'")
+        self.restart(self.p3)
+        self.p3.sql("ALTER SYSTEM RESET recovery_target_name")
+        findings = self.recovery_targets()
+        self.assertEqual([(each["severity"], each["node"], each["what"].split()[0]) for each in findings],
+                         [("critical", "p3", "recovery_target_name"), ("warning", "p1", "recovery_target_time"),
+                          ("notice", "p1", "recovery_target_action")])
+        postmaster = self.p1.postmaster()
+        self.cure(findings)
+        self.assert_well()
+        self.assertEqual(self.p1.postmaster(), postmaster, "the primary needs no restart")
+
+    def test_a_recovery_target_in_postgresql_conf(self):
+        path = self.p1.data / "postgresql.conf"
+        before = path.read_text()
+        path.write_text(before + "Recovery_Target_LSN = '0/3000000'\n")
+        (finding,) = self.recovery_targets()
+        self.assertEqual((finding["sql"], finding["remedy"]), ([], f"remove recovery_target_lsn from {path}"))
+        self.p1.sql("ALTER SYSTEM SET recovery_target_lsn = ''")
+        self.assertEqual(self.recovery_targets(), [], "the last entry counts")
+        path.write_text(before)
+        self.p1.sql("ALTER SYSTEM RESET recovery_target_lsn")
+        self.assert_well()
+
+    def test_settings_that_interfere_with_the_agents(self):
+        self.p1.sql("ALTER ROLE pgcm SET track_activities = off")
+        broken = {"query_size_low": "track_activity_query_size = 100",
+                  "receiver_status_off": "wal_receiver_status_interval = 0"}
+        if self.cluster.version <= 15:
+            broken["promote_trigger_set"] = "promote_trigger_file = 'promote.now'"
+        if self.cluster.version >= 18:
+            broken["slot_timeout_set"] = "idle_replication_slot_timeout = '1h'"
+        for setting in broken.values():
+            self.p3.sql(f"ALTER SYSTEM SET {setting}")
+        self.restart(self.p3)
         findings = self.check()
-        self.assertEqual(self.found(findings), {("statement_timeout_short", "p1"), ("idle_timeout_short", "p1")})
+        hidden = {("track_activities_off", "p1")} if self.cluster.version >= 15 else set()  # a superuser overrides it
+        self.assertEqual(self.found(findings), {(code, "p3") for code in broken} | hidden)
         self.cure(findings)
         self.assert_well()
 
@@ -236,7 +276,7 @@ class Doctor(Scenario):
         findings = self.check()
         self.assertEqual(self.found(findings), {("database_differs", "p3")})
         self.assert_told(findings, "database_differs", "warning", [],
-                         "the same dbname in every conninfo, or none and cluster.dbname")
+                         "use the same dbname in every conninfo, or omit it there and set cluster.dbname")
         self.p2.toml.write_text(before)
         self.assert_well()
 
@@ -285,7 +325,7 @@ class Doctor(Scenario):
         self.p2.toml.write_text(set_key(before, "postgres.data_dir", f'"{self.p3.data}"'))
         findings = self.check()
         self.assertEqual(self.found(findings), {("data_directory", "p2")})
-        self.assertIn(f"works in {self.p2.data}, not in {self.p3.data}", findings[0]["what"])
+        self.assertIn(f"data_directory is {self.p2.data}, not {self.p3.data}", findings[0]["what"])
         self.assert_told(findings, "data_directory", "critical", [],
                          "correct postgres.data_dir, or the conninfo of this node")
         self.p2.toml.write_text(before)
@@ -395,7 +435,7 @@ class Alone(Scenario):
         finding = self.found()["clone_no_room"]
         self.assertRegex(finding["what"], r"^6\d.* is free, a clone needs [89]\d")
         self.assertEqual((finding["severity"], finding["remedy"]),
-                         ("warning", "make room, or set rejoin.in_place = true: it removes the old data first"))
+                         ("warning", "free disk space, or set rejoin.in_place = true to remove the old data before cloning"))
         filler.unlink()
         self.assertNotIn("clone_no_room", self.found())
 
@@ -435,7 +475,7 @@ class Alone(Scenario):
         for code, (severity, setting) in cures.items():
             each = findings[code]
             self.assertEqual((each["severity"], each["sql"], each["remedy"]),
-                             (severity, [f"ALTER SYSTEM SET {setting}"], "then restart this server"))
+                             (severity, [f"ALTER SYSTEM SET {setting}"], "then restart the server: pgcm restart p1"))
             node.sql(each["sql"][0])
         self.restart()
         self.assertEqual(set(self.found()) & set(cures), set())

@@ -114,7 +114,7 @@ class HostileSchema(Scenario):
                       ["sync-standby"], ["pause", "--for", "1min"], ["resume"]):
             node = standby if words[0] in ("follow", "promote") else primary
             output = self.cluster.pgcm(node, *words)
-            self.assertNotRegex(output.out + output.err, "does not exist|is not unique|makes no sense", output)
+            self.assertNotRegex(output.out + output.err, "does not exist|is not unique|makes no sense|could not parse", output)
             self.assert_nothing_was_run(before)
         self.assertIs(self.cluster.settle(), primary)
         self.cluster.pgcm(primary, "switchover", "--to", standby.name, "--yes").expect(0)

@@ -88,26 +88,22 @@ TEST(DiagnoseRejoin, grants) {
     EXPECT_EQ(
         one.found(),
         "critical not_replication_role a role=pgcm\n"
-        "critical grant_missing a grant=pg_monitor purpose=reading primary_conninfo and what the walreceiver does "
+        "critical grant_missing a grant=pg_monitor purpose=reading primary_conninfo and pg_stat_wal_receiver "
         "role=pgcm\n"
-        "critical grant_missing a grant=EXECUTE ON FUNCTION pg_reload_conf() purpose=letting a changed setting take "
-        "effect "
+        "critical grant_missing a grant=EXECUTE ON FUNCTION pg_reload_conf() purpose=reloading the configuration "
         "role=pgcm\n"
-        "critical grant_missing a grant=ALTER SYSTEM ON PARAMETER primary_conninfo purpose=following, and synchronous "
-        "standbys role=pgcm\n"
-        "critical grant_missing a grant=SET ON PARAMETER \"pgcm.promotion\" purpose=the mark by which two promotions "
-        "to "
-        "one timeline are told apart role=pgcm\n"
+        "critical grant_missing a grant=ALTER SYSTEM ON PARAMETER primary_conninfo purpose=managing replication "
+        "settings role=pgcm\n"
+        "critical grant_missing a grant=SET ON PARAMETER \"pgcm.promotion\" purpose=writing the promotion marker "
+        "role=pgcm\n"
         "warning grant_missing a grant=pg_checkpoint purpose=the CHECKPOINT after a promotion, which pg_rewind needs "
         "role=pgcm\n"
-        "warning grant_missing a grant=pg_signal_backend purpose=a promotion while a query holds the replay up "
-        "role=pgcm\n"
+        "warning grant_missing a grant=pg_signal_backend purpose=terminating queries that block a promotion role=pgcm\n"
         "warning grant_missing a grant=EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_wal_replay_resume() "
-        "purpose=a "
-        "promotion role=pgcm\n"
+        "purpose=a promotion role=pgcm\n"
         "warning grant_missing a grant=EXECUTE ON FUNCTION pg_read_binary_file(text) purpose=pg_rewind role=pgcm\n"
-        "notice grant_missing a grant=pg_use_reserved_connections purpose=logging in when the connections are taken "
-        "role=pgcm\n");
+        "notice grant_missing a grant=pg_use_reserved_connections purpose=connecting to a server that is out of "
+        "connections role=pgcm\n");
     one.grants().superuser = true;
     EXPECT_EQ(one.found(), "");
 }
@@ -136,19 +132,6 @@ TEST(DiagnoseRejoin, connect_open_to_all) {
     EXPECT_EQ(one.found(),
               "notice connect_public a database=pgcm role=pgcm\nnotice connect_public w database=pgcm role=pgcm\n");
     one.policy.quorum = Quorum::any;
-    EXPECT_EQ(one.found(), "");
-}
-
-TEST(DiagnoseRejoin, timeouts_of_the_role) {
-    Healthy one;
-    one.set(0, "statement_timeout") = "59999";
-    one.set(0, "idle_session_timeout") = "2000";
-    one.set(3, "idle_session_timeout") = "2001";
-    EXPECT_EQ(one.found(),
-              "warning statement_timeout_short a value_ms=59999 database=pgcm role=pgcm\n"
-              "warning idle_timeout_short a value_ms=2000 database=pgcm role=pgcm\n");
-    one.set(0, "statement_timeout") = "60000";
-    one.set(0, "idle_session_timeout") = "0";
     EXPECT_EQ(one.found(), "");
 }
 

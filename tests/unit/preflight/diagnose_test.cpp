@@ -255,6 +255,12 @@ TEST(Diagnose, clients_that_could_not_log_in_after_a_failover) {
     EXPECT_EQ(one.found(), "") << "by another rule";
 }
 
+TEST(Diagnose, the_entry_for_joining_hosts_is_not_a_client) {
+    Healthy one;
+    one.exam(0).hba->push_back({"host", {"pgcm"}, {"pgcm_join"}, "all", "", "scram-sha-256"});
+    EXPECT_EQ(one.found(), "");
+}
+
 TEST(Diagnose, strictness) {
     Healthy one;
     one.policy.sync_strict = true;

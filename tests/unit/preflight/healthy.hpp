@@ -90,8 +90,6 @@ struct Healthy {
                         {"restore_command", ""},
                         {"listen_addresses", "*"},
                         {"synchronous_commit", "on"},
-                        {"statement_timeout", "0"},
-                        {"idle_session_timeout", "0"},
                         {"wal_retrieve_retry_interval", "100"},
                         {"max_connections", "100"}};
         one.grants = Grants{false,
