@@ -61,10 +61,12 @@ def _create(root):
 @functools.cache
 def package(version=None):
     """The contents of a .deb file of the current build."""
-    versions = [f"-DCPACK_PACKAGE_VERSION={version}", f"-DCPACK_DEBIAN_PACKAGE_VERSION={version}"] if version else []
+    versions = []
+    if version:  # cpack silently ignores -D when it is joined to its argument
+        versions = ["-D", f"CPACK_PACKAGE_VERSION={version}", "-D", f"CPACK_DEBIAN_PACKAGE_VERSION={version}"]
     with tempfile.TemporaryDirectory(prefix="pgcm-package-") as folder:
         run("cpack", "--config", BUILD / "CPackConfig.cmake", "-B", folder, *versions, seconds=180).expect(0)
-        file, = Path(folder).glob("pgcm_*.deb")
+        file, = Path(folder).glob(f"pgcm_{version or '*'}_*.deb")
         return file.read_bytes()
 
 
