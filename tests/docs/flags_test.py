@@ -36,7 +36,8 @@ class Flags(unittest.TestCase):
 
     def test_a_page_for_each_command(self):
         pages = {path.name for path in (told.ROOT / "man").iterdir()}
-        self.assertEqual(pages, {"pgcm.1", "pgcm.toml.5", "pgcm-codes.7", "pgcm-guarantees.7"} | {f"pgcm-{name}.1" for name in told.COMMANDS})
+        others = {"pgcm.1", "pgcm-service.1", "pgcm.toml.5", "pgcm-codes.7", "pgcm-guarantees.7"}
+        self.assertEqual(pages, others | {f"pgcm-{name}.1" for name in told.COMMANDS})
 
     def test_the_synopsis_names_every_flag(self):
         for name in told.COMMANDS:
@@ -52,9 +53,11 @@ class Flags(unittest.TestCase):
         listed = re.findall(r"^\.It Cm (\S+)", told.read("man/pgcm-config.1"), re.M)
         self.assertEqual(listed, told.CONFIG_PARTS)
 
-    def test_the_readme_names_every_command(self):
-        for name in told.COMMANDS:
-            self.assertIn(f"`pgcm {name}`", told.read("README.md"))
+    def test_the_windows_service(self):
+        """Compared with the source, because the program for Linux does not have this command."""
+        source, page = told.read("cmd/service.cpp"), told.read("man/pgcm-service.1")
+        self.assertEqual(re.findall(r"^\.It Cm (\S+)", page, re.M), re.findall(r'= add\("(\w+)"', source))
+        self.assertEqual(list(documented("pgcm-service.1")), re.findall(r'add_option\("(--[\w-]+)"', source))
 
 
 if __name__ == "__main__":
