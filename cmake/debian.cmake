@@ -16,10 +16,13 @@ file(RENAME ${doc}/LICENSE ${doc}/copyright)
 file(REMOVE ${doc}/README.md)
 file(RENAME ${doc}/CHANGELOG.md ${doc}/changelog)
 compressed(${doc}/changelog)
+file(READ ${doc}/docs/operations.md text)
+string(REPLACE "../CHANGELOG.md" "../changelog.gz" text "${text}")
+file(WRITE ${doc}/docs/operations.md "${text}")
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 file(WRITE ${doc}/changelog.Debian "pgcm (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium
 
-  * What is new stands in changelog.gz.
+  * See changelog.gz.
 
  -- ${CPACK_PACKAGE_CONTACT}  ${date}
 ")

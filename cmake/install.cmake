@@ -4,6 +4,8 @@ install(TARGETS pgcm RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 if(WIN32)
     # Below the folder of PostgreSQL: bin has the libraries that pgcm needs.
     install(FILES README.md CHANGELOG.md LICENSE DESTINATION doc/pgcm)
+    install(DIRECTORY docs DESTINATION doc/pgcm)
+    install(FILES man/pgcm-service.1 DESTINATION doc/pgcm/man)
     file(GLOB examples ${PROJECT_SOURCE_DIR}/examples/*.toml ${PROJECT_SOURCE_DIR}/examples/*.sql)
     install(FILES ${examples} DESTINATION doc/pgcm/examples)
     return()
@@ -48,3 +50,8 @@ install(FILES examples/checks/keepalived.conf DESTINATION ${CMAKE_INSTALL_DOCDIR
 file(GLOB prometheus ${PROJECT_SOURCE_DIR}/examples/prometheus/*)
 install(FILES ${prometheus} DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples/prometheus)
 install(FILES examples/haproxy/haproxy.cfg DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples/haproxy)
+
+# The manual, and the remaining files that it links to.
+install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(DIRECTORY examples/pictures examples/compose DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+install(FILES examples/compose.yaml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)

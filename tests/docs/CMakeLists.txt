@@ -3,7 +3,7 @@ add_executable(codes_page codes_page.cpp)
 target_link_libraries(codes_page PRIVATE pgcm_output pgcm_options)
 add_dependencies(tests_default codes_page)
 
-foreach(subject codes completions examples flags install man peers privileges readme units version)
+foreach(subject codes completions examples flags install man manual peers privileges units version)
     pgcm_test(docs_${subject} GROUP default QUICK TIMEOUT 120
         COMMAND ${PGCM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_test.py
         PROPERTIES ENVIRONMENT PGCM_CODES_PAGE=$<TARGET_FILE:codes_page>)

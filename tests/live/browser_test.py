@@ -2,7 +2,7 @@
 """A person's view: the page in a real browser, during a failover, light and dark, wide and on a phone, without scripts.
 
     browser_test.py [Class.test]
-    browser_test.py --pictures FOLDER     makes the README's screenshots
+    browser_test.py --pictures FOLDER     makes the manual's screenshots
 """
 import sys
 from pathlib import Path
@@ -187,7 +187,7 @@ class Page(Scenario):
 
 
 class Pictures(Page):
-    """The README's; each shows the cluster after a failover, while a client writes."""
+    """The manual's; each shows the cluster after a failover, while a client writes."""
     folder = None
 
     def test_pictures(self):

@@ -10,11 +10,11 @@ from urllib.request import Request
 
 from cluster import HTTP, PGCM, SOURCE
 from kept_logs import KeepsLogs
+from manual import blocks
 from processes import processes_of, run
-from readme_test import TEXT, blocks
 from scenario import main
 
-COMMAND = blocks(TEXT)[0][0]
+COMMAND = blocks("README.md", "Try it")[0][0]
 
 
 class Quickstart(KeepsLogs, unittest.TestCase):

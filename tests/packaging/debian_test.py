@@ -114,7 +114,8 @@ class Debian(unittest.TestCase):
                          "750 root postgres\n640 root postgres\n700 postgres postgres\n")
         for file in ("share/man/man1/pgcm.1.gz", "share/man/man5/pgcm.toml.5.gz", "share/doc/pgcm/copyright",
                      "share/bash-completion/completions/pgcm", "share/zsh/vendor-completions/_pgcm",
-                     "share/fish/vendor_completions.d/pgcm.fish", "share/doc/pgcm/examples/least-privilege.sql"):
+                     "share/fish/vendor_completions.d/pgcm.fish", "share/doc/pgcm/examples/least-privilege.sql",
+                     "share/doc/pgcm/docs/operations.md"):
             self.system.must("test", "-s", f"/usr/{file}")
         for unit in UNITS:
             if "[Install]" in (SOURCE / "packaging/systemd" / unit).read_text():

@@ -1,0 +1,181 @@
+#!/usr/bin/python3
+"""The manual's procedures for a running cluster, as written, on hosts with systemd. Root.
+
+The cases share a cluster. Each but the last leaves it healthy, with p1 as the primary.
+"""
+import re
+
+from cluster import SOURCE
+from host_image import package
+from manual import Procedures, blocks
+from scenario import main
+from waiting import until
+
+OPERATIONS, CLIENTS, MONITORING = "docs/operations.md", "docs/clients.md", "docs/monitoring.md"
+SECURITY, TROUBLESHOOTING = "docs/security.md", "docs/troubleshooting.md"
+
+
+class Operations(Procedures):
+    options = {"debian": True, "bare": True}
+
+    def make_cluster(self):
+        cluster = super().make_cluster()
+        cluster.init_and_join().sql("CREATE TABLE kept AS SELECT 1")
+        return cluster
+
+    def setUp(self):
+        super().setUp()
+        self.p1, self.p2, self.p3 = self.cluster
+        self.assert_healthy()
+
+    def assert_healthy(self):
+        self.assertEqual(self.cluster.healthy().name, "p1")
+
+    def add_node(self, node):
+        (invite,) = blocks(OPERATIONS, "Add a node")
+        self.enter(node, [self.join_line(self.at_terminal(self.p1, invite))])
+
+    def test_1_monitoring_and_diagnosis(self):
+        (status,) = blocks(MONITORING, "Status")
+        self.assertIn("OK", self.enter(self.p1, status)[1].out)
+        ((document, metrics),) = blocks(MONITORING, "HTTP endpoints")
+        self.assertEqual(self.p1.shell(document).json["primary"], "p1")
+        documented = set(re.findall(r"^\| `((?:pgcm|patroni)_\w+)`", (SOURCE / MONITORING).read_text(), re.M))
+
+        def missing():
+            return documented - {"pgcm_alert"} - set(self.p1.shell(metrics).out.split())  # there is no alert now
+        until(lambda: f"the metrics {missing()}", lambda: not missing())  # the first lease begins after the lock delay
+
+        (logs,) = blocks(MONITORING, "Logs")
+        (first_steps,) = blocks(TROUBLESHOOTING, "First steps")
+        (report,) = blocks(TROUBLESHOOTING, "Report a bug")
+        for output in self.enter(self.p2, logs + first_steps) + self.enter(self.p2, report)[1:]:
+            self.assertNotEqual(output.out, "", output)
+
+    def test_2_clients_follow_a_switchover(self):
+        (allow,) = blocks(CLIENTS, "Allow clients on every node")
+        (connect,) = blocks(CLIENTS, "libpq")
+        reload, checks = blocks(CLIENTS, "HAProxy")
+        (switchover,) = blocks(OPERATIONS, "Switchover")
+        self.p1.sql("CREATE ROLE app LOGIN PASSWORD 'secret'")
+        self.p3.machine.put("/root/.pgpass", "*:*:*:app:secret\n", mode="600")
+        self.everywhere(allow)
+        for node in self.cluster:
+            self.set_keys(node, CLIENTS, "HAProxy")
+        self.reload_everywhere(reload)
+        until("the health checks pass", lambda: all(self.p3.shell(check).code == 0 for check in checks))
+        self.assertIn(self.p1.address, self.enter(self.p3, connect)[0].out)
+
+        self.at_terminal(self.p3, switchover)
+        self.assertIn(self.p2.address, self.enter(self.p3, connect)[0].out)
+        until("the health checks fail", lambda: all("503" in self.p3.shell(check).err for check in checks))
+        self.cluster.healthy()
+        self.enter(self.p3, ["sudo pgcm switchover --to p1 --yes"])
+
+    def test_3_restart_and_reload(self):
+        restart, reload, restart_agent = blocks(OPERATIONS, "Restart a server")
+        postmaster = self.p3.postmaster()
+        self.at_terminal(self.p1, restart)
+        self.assertNotIn(self.p3.postmaster(), (postmaster, None))
+        loaded = self.p3.value("SELECT pg_conf_load_time()")
+        self.enter(self.p3, reload)
+        until("the server reloads", lambda: self.p3.value("SELECT pg_conf_load_time()") > loaded)
+
+        self.assert_healthy()
+        before = self.servers()
+        self.enter(self.p1, restart_agent)
+        self.assert_healthy()
+        self.assertEqual(self.servers(), before)
+
+    def test_4_settings(self):
+        with_restart, with_grant = blocks(OPERATIONS, "Change PostgreSQL settings")
+        self.at_terminal(self.p2, with_restart)
+        self.assert_healthy()
+        self.enter(self.p1, with_grant)
+        for node in self.cluster:
+            self.assertEqual((node.value("SHOW max_connections"), node.value("SHOW work_mem")), ("200", "16MB"))
+
+        reload, alter = blocks(OPERATIONS, "Change pgcm's configuration")
+        self.reload_everywhere(reload)
+        self.assertIn("priority = 200", self.enter(self.p2, alter)[-1].out)
+        self.assertNotIn("priority = 200", self.p2.toml.read_text(), "the stored membership overrides the file")
+
+    def test_5_pause_and_password_rotation(self):
+        def paused():
+            return "paused" in [alert["code"] for alert in self.status(self.p1)["alerts"]]
+        pause, resume = blocks(OPERATIONS, "Pause automatic failover")
+        self.enter(self.p2, pause)
+        self.assertTrue(paused())
+        self.enter(self.p3, resume)
+        self.assertFalse(paused())
+
+        change, check, resume = blocks(SECURITY, "Rotate passwords")
+        before = self.servers()
+        self.enter(self.p1, change, stdin=4 * "rotated\n")
+        self.enter(self.p2, check, code=2)
+        self.everywhere(["sed -i 's/:[^:]*$/:rotated/' ~postgres/.pgpass"])
+        self.everywhere(check)
+        self.enter(self.p2, resume)
+        self.p1.sql("SELECT pg_terminate_backend(pid, 2000) FROM pg_stat_replication")  # standbys must log in again
+        self.assert_healthy()
+        self.assertEqual(self.servers(), before)
+
+    def test_6_upgrade(self):
+        install, privileges = blocks(OPERATIONS, "Upgrade pgcm")
+        before = self.servers()
+        for node in (self.p3, self.p2, self.p1):
+            (node.root / "tmp/pgcm_99.1.deb").write_bytes(package("99.1"))
+            agent = node.shell("systemctl show -P MainPID pgcm-watch").out
+            self.enter(node, install)
+            self.assertNotIn(node.shell("systemctl show -P MainPID pgcm-watch").out, (agent, "0\n"))
+            self.assert_healthy()
+        self.enter(self.p1, privileges)
+        self.assertEqual(self.servers(), before)
+
+    def test_7_rebuild_and_demote(self):
+        (rebuild,) = blocks(OPERATIONS, "Re-clone a standby")
+        inode = (self.p3.data / "base").stat().st_ino
+        self.at_terminal(self.p1, rebuild)
+        self.assertNotEqual((self.p3.data / "base").stat().st_ino, inode)
+        self.assert_healthy()
+
+        (demote,) = blocks(TROUBLESHOOTING, "A node does not rejoin")
+        self.enter(self.p3, ["systemctl stop pgcm-watch"])
+        self.cluster.stop_server(self.p3)
+        self.enter(self.p3, demote)
+        self.assertTrue(self.cluster.is_well())
+        self.enter(self.p3, ["systemctl start pgcm-watch"])
+
+    def test_8_remove_and_add(self):
+        (remove,) = blocks(OPERATIONS, "Remove a node")
+        self.at_terminal(self.p2, remove)
+        self.wait_members(self.p1, "p1", "p2")
+        until("its agent exits", lambda: self.p3.shell("systemctl is-active pgcm-watch").code != 0)
+        self.add_node(self.p3)
+        self.wait_members(self.p1, "p1", "p2", "p3")
+
+    def test_9_lost_quorum(self):
+        restart, discard, start = blocks(TROUBLESHOOTING, "Lost quorum")
+        self.enter(self.p2, ["systemctl disable pgcm-watch"])
+        for node in (self.p2, self.p3):
+            node.machine.power_off()
+        until("the primary is fenced, and restarted read-only", lambda: self.p1.role() == "standby")
+
+        self.set_keys(self.p1, TROUBLESHOOTING, "Lost quorum")
+        self.enter(self.p1, restart)
+        until("the promotion", lambda: self.p1.role() == "primary" and self.p1.operation() is None)
+        self.enter(self.p1, discard)
+        self.p1.toml.write_text(self.p1.toml.read_text().replace('quorum = "any"\n', ""))  # it has no other [[node]]
+        self.enter(self.p1, start)
+        self.p1.sql("INSERT INTO kept VALUES (2)", 60)
+
+        self.p2.machine.boot()
+        self.enter(self.p2, ["pg_dropcluster 15 main", "dpkg --purge pgcm", "rm ~postgres/.pgpass"])  # a new host
+        self.p2.machine.install(package())
+        self.add_node(self.p2)
+        self.wait_members(self.p1, "p1", "p2")
+        self.assertEqual(self.p2.value("SELECT count(*) FROM kept"), 2)
+
+
+if __name__ == "__main__":
+    main()
