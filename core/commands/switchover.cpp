@@ -13,6 +13,7 @@
 #include "output/words.hpp"
 #include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
+#include "server/prepare_switchover.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::commands {
@@ -144,13 +145,18 @@ class SwitchoverCommand {
         if (alone->single() != "t")
             co_return fail(ErrorCode::busy, "another switchover is under way", "retry when it has finished");
         phase_began_ = clock_.now();
-        last_write_ = phase_began_;
+        auto target = peer(to_, config_.command_timeout);
+        const auto prepared = co_await server::prepare_switchover(writer, target, to_, options_.lasts);
+        if (!prepared) co_return fail(ended(prepared.error()));
+        last_write_ = clock_.now();
+        request_.at = std::chrono::floor<milliseconds>(clock_.wall());
+        request_.until = request_.at + options_.lasts;
         std::string text = postgres::switchover_text(request_);
         if (auto kept = co_await server::keep_role_setting(writer, postgres::switchover_setting, std::move(text));
             !kept)
             co_return fail(kept.error());
         const auto until = clock_.now() + options_.lasts;
-        next("");
+        next(*prepared);
         if (auto gone = co_await wait_for_stop(old, writer, until); !gone) co_return fail(ended(gone.error()));
         writer.session().close();
         next("");
@@ -226,6 +232,9 @@ class SwitchoverCommand {
                 }
             }
             if (auto third = co_await led_by_another(lost)) co_return fail(std::move(*third));
+            const bool may_extend = clock_.now() >= until && clock_.now() - lost < 10 * config_.command_timeout;
+            if (may_extend)
+                if (co_await server::switchover_in_progress(old, fresh)) until = clock_.now() + options_.lasts;
             if (clock_.now() >= until)
                 co_return fail(
                     ErrorCode::timeout,
