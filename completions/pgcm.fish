@@ -125,6 +125,6 @@ complete -c pgcm -n '__pgcm_at serve' -l listen -x -d 'Listen here; may be repea
 complete -c pgcm -n __pgcm_needs_part -a check -d 'Examine the file, this host and all servers'
 complete -c pgcm -n __pgcm_needs_part -a show -d 'Print the effective configuration, secrets masked'
 complete -c pgcm -n __pgcm_needs_part -a import -d 'Print a pgClusterMonitor config.ini as TOML'
-complete -c pgcm -n '__pgcm_at config check' -l offline -d 'Only the file and this host'
+complete -c pgcm -n '__pgcm_at config check' -l offline -d 'Check the file and this host, without connecting'
 complete -c pgcm -n __pgcm_needs_part -a init -d 'Print a configuration for the cluster that already runs'
 complete -c pgcm -n '__pgcm_at config import' -F

@@ -74,7 +74,7 @@ class LocalExecutor final : public ActionExecutor {
             }
             case ActionKind::rejoin:
                 if (action.value == failover::asked_anew) co_return co_await rebuild(site, *action.node, view);
-                co_return co_await rejoin(site, *action.node, view, action.value == failover::wal_is_missing);
+                co_return co_await rejoin(site, *action.node, view, action.value);
             case ActionKind::set_sync_names:
             case ActionKind::set_retry_interval:
             case ActionKind::set_replay_delay:
@@ -186,8 +186,8 @@ class LocalExecutor final : public ActionExecutor {
         return found;
     }
 
-    asio::awaitable<Result<std::string>> rejoin(server::Site& site, NodeName to, const View& view,
-                                                bool for_want_of_wal) {
+    asio::awaitable<Result<std::string>> rejoin(server::Site& site, NodeName to, const View& view, std::string cause) {
+        const bool for_want_of_wal = cause == failover::wal_is_missing;
         if (for_want_of_wal) {
             const auto survey = co_await local_node_.data().survey();
             if (!survey) co_return fail(survey.error());
@@ -210,6 +210,7 @@ class LocalExecutor final : public ActionExecutor {
                                                         : "a former primary, or a standby with diverged WAL",
                                       local_node_.rebuild_lock(lease.spares_vote),
                                       copied_standby(view)};
+        request.after_conflict = serves || cause == failover::lost_conflict;
         co_return told(co_await server::rejoin(site, std::move(request)));
     }
 
@@ -275,7 +276,9 @@ class LocalExecutor final : public ActionExecutor {
         server::ServerConnection local{co_await asio::this_coro::executor, site};
         auto waiting = co_await server::waiting_settings(local);
         local.session().close();
-        const auto stopped = co_await site.server.stop(server::StopMode::fast, site.command_timeout);
+        // No client waits for a standby, so its restartpoint may take as long as it makes progress.
+        const auto mode = serving.front()->node == site.node ? server::StopMode::fast : server::StopMode::clean;
+        const auto stopped = co_await site.server.stop(mode, site.command_timeout);
         if (!stopped) co_return fail(stopped.error());
         if (waiting) before_restart_ = std::move(*waiting);
         co_return "the local server is stopped, and will be started";

@@ -89,21 +89,26 @@ asio::awaitable<void> VoterSessions::serve(std::size_t voter) {
 
 // --- proof of death
 
+// On every address of the name: a running server may listen on only one of them.
 asio::awaitable<bool> VoterSessions::refuses(std::string host, std::uint16_t port) {
     using namespace asio::experimental::awaitable_operators;
     const auto timeout = config_.policy.probe_timeout;
-    const auto address = co_await resolver_.resolve(host, timeout);
-    if (!address) co_return false;
-    boost::system::error_code error;
-    const auto numeric = asio::ip::make_address(*address, error);
-    if (error) co_return false;  // a socket directory tells nothing of another host
-    tcp::socket socket(executor_);
-    asio::steady_timer deadline(executor_, timeout);
-    boost::system::error_code late;
-    const tcp::endpoint endpoint(numeric, port);
-    const auto first = co_await (socket.async_connect(endpoint, asio::redirect_error(asio::use_awaitable, error)) ||
-                                 deadline.async_wait(asio::redirect_error(asio::use_awaitable, late)));
-    co_return first.index() == 0 && error == asio::error::connection_refused;
+    const auto addresses = co_await resolver_.resolve_all(host, timeout);
+    if (!addresses) co_return false;
+
+    for (const auto& address : *addresses) {
+        boost::system::error_code error;
+        const auto numeric = asio::ip::make_address(address, error);
+        if (error) co_return false;  // a socket directory tells nothing of another host
+        tcp::socket socket(executor_);
+        asio::steady_timer deadline(executor_, timeout);
+        boost::system::error_code late;
+        const tcp::endpoint endpoint(numeric, port);
+        const auto first = co_await (socket.async_connect(endpoint, asio::redirect_error(asio::use_awaitable, error)) ||
+                                     deadline.async_wait(asio::redirect_error(asio::use_awaitable, late)));
+        if (first.index() != 0 || error != asio::error::connection_refused) co_return false;
+    }
+    co_return !addresses->empty();
 }
 
 asio::awaitable<bool> VoterSessions::is_dead(NodeName node) {

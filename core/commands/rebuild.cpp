@@ -52,9 +52,7 @@ class RebuildCommand {
     Result<void> choose() {
         const auto serving = primaries(answer_.view, cluster_system(answer_.view));
         if (serving.size() > 1) return many_primaries();
-        if (serving.empty())
-            return fail(ErrorCode::refused, "no node is an accepting primary (no_primary)",
-                        "check the cluster: pgcm status");
+        if (serving.empty()) return no_primary(answer_.view);
         primary_ = serving.front()->node;
         if (primary_ == options_.node && !options_.restarts)
             return fail(ErrorCode::refused, primary_.str() + " is the primary",

@@ -39,14 +39,10 @@ bool is_answer(const boost::system::error_code& error) {
     return !error || error == asio::error::connection_refused;
 }
 
-asio::awaitable<void> ask_arbiter(std::string arbiter, postgres::Resolver& resolver, milliseconds timeout,
-                                  std::shared_ptr<Round> round) {
-    const auto colon = arbiter.rfind(':');
-    const auto address = co_await resolver.resolve(arbiter.substr(0, colon), timeout);
-    if (!address) co_return;
+asio::awaitable<bool> answers_at(std::string address, std::uint16_t port, milliseconds timeout) {
     boost::system::error_code error;
-    const auto parsed = asio::ip::make_address(*address, error);
-    if (error) co_return;
+    const auto parsed = asio::ip::make_address(address, error);
+    if (error) co_return false;
 
     const auto executor = co_await asio::this_coro::executor;
     auto socket = std::make_shared<tcp::socket>(executor);
@@ -55,9 +51,23 @@ asio::awaitable<void> ask_arbiter(std::string arbiter, postgres::Resolver& resol
         boost::system::error_code ignored;
         if (!cancelled) socket->close(ignored);
     });
-    const auto port = static_cast<std::uint16_t>(std::stoul(arbiter.substr(colon + 1)));
     co_await socket->async_connect({parsed, port}, asio::redirect_error(asio::use_awaitable, error));
-    if (is_answer(error)) round->answered = arbiter;
+    co_return is_answer(error);
+}
+
+asio::awaitable<void> ask_arbiter(std::string arbiter, postgres::Resolver& resolver, milliseconds timeout,
+                                  std::shared_ptr<Round> round) {
+    const auto colon = arbiter.rfind(':');
+    const auto addresses = co_await resolver.resolve_all(arbiter.substr(0, colon), timeout);
+    if (!addresses) co_return;
+
+    const auto port = static_cast<std::uint16_t>(std::stoul(arbiter.substr(colon + 1)));
+    for (const auto& address : *addresses) {
+        const bool answers = co_await answers_at(address, port, timeout / std::ssize(*addresses));
+        if (!answers) continue;
+        round->answered = arbiter;
+        break;
+    }
 }
 
 NetworkSeen network_of(const std::string& interface) {

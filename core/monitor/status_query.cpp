@@ -10,6 +10,7 @@
 #include "monitor/answer_row.hpp"
 #include "postgres/conninfo.hpp"
 #include "postgres/role_settings.hpp"
+#include "postgres/session_setup.hpp"
 
 namespace pgcm::monitor {
 namespace {
@@ -257,8 +258,7 @@ std::string witness_sql(const std::optional<LeaseLock>& lock) {
 }
 
 bool replication_takes_status(int server_version) {
-    return server_version >= 140002 || (server_version >= 130006 && server_version < 140000) ||
-           (server_version >= 120010 && server_version < 130000);
+    return postgres::replication_accepts_batches(server_version);
 }
 
 std::string inventory_sql(int server_version) {
