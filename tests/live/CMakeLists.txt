@@ -19,17 +19,25 @@ function(pgcm_live_files group)
 endfunction()
 
 pgcm_live_files(default quickstart defaults bootstrap_schema)
-# init and join take the first free port, which may be that of another test's stopped server.
-set_tests_properties(live_defaults live_bootstrap_schema PROPERTIES RESOURCE_LOCK default_ports)
 set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pgcm
 
-pgcm_live_files(hosts reboot shutdown package readme newcomer life ordinary NEEDS hosts)
-# One builds pgcm, and the writers of the other need both cores.
-set_tests_properties(live_readme live_reboot PROPERTIES RUN_SERIAL TRUE)
+set(production archive bootstrap readiness second_primary settings site_settings slot_names slow_archive slow_rejoin
+    standby_start switchover_outage wal_consumers)
+pgcm_live_files(production ${production})
+pgcm_live_files(production state_directory NEEDS root)
+# init and join take the first free port, which may be that of another test's stopped server.
+foreach(name defaults bootstrap_schema state_directory ${production})
+    set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
+endforeach()
+
+pgcm_live_files(hosts reboot shutdown package upgrade manual_setup manual_operations bootstrap_hosts sudo newcomer life
+    ordinary NEEDS hosts)
+# Two build pgcm, and the writers of the third need both cores.
+set_tests_properties(live_manual_setup live_upgrade live_reboot PROPERTIES RUN_SERIAL TRUE)
 
 pgcm_live_files(live sync sync_modes slots doctor dry_run commands container screen service bad_input nasty_names pause
     switchover history adopt restart role hostile_schema http haproxy browser)
-pgcm_live_files(live hooks examples directories seed NEEDS root)
+pgcm_live_files(live hooks example_hooks examples directories seed NEEDS root)
 pgcm_live_test(playground GROUP live COMMAND ${live}/playground_test.sh)
 
 pgcm_live_files(faults crash conflict unfinished hung killed_agent interrupted durability rejoin_faults)
@@ -51,6 +59,9 @@ endforeach()
 # One command a host, and a former primary that comes back.
 pgcm_live_test(newcomer_versions GROUP versions NEEDS hosts COMMAND ${live}/matrix
     --only newcomer:Newcomer.test_1_one_command_a_host:Newcomer.test_2_the_primary_is_lost_and_comes_back 13 17 18)
+pgcm_live_test(slots_versions GROUP versions NEEDS root COMMAND ${live}/matrix --only wal_consumers:Slots 17 18)
+pgcm_live_test(site_settings_versions GROUP versions NEEDS root COMMAND ${live}/matrix --only site_settings 13 18)
+pgcm_live_test(site_settings_12 GROUP versions NEEDS root micromamba COMMAND ${live}/matrix --only site_settings 12)
 # Where everybody may create in schema public, and pgcm's role is a superuser.
 pgcm_live_test(hostile_schema_13 GROUP versions NEEDS root COMMAND ${live}/matrix --only hostile_schema 13)
 

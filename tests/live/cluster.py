@@ -201,6 +201,8 @@ living = []
 
 
 class Cluster:
+    expects_conflicts = False  # then healthy() deletes the WAL that a second primary saved, as an operator would
+
     def __init__(self, nodes=3, sync=True, toml=None, sets=None, partitionable=False, folder="cluster", lease=False,
                  witnesses=0):
         self.base = Path(tempfile.mkdtemp(prefix="pgcm-live-"))
@@ -208,6 +210,7 @@ class Cluster:
         self.dir = self.base / folder
         self.nodes, self.witnesses, self.lease = {}, {}, lease
         living.append(self)
+        self.expects_conflicts = not lease
         self.segments_before = unused_segments()
         words = ["up", "--nodes", nodes, "--witnesses", witnesses]
         words += ["--sync"] * sync + ["--partitionable"] * partitionable + ["--lease"] * lease
@@ -358,6 +361,9 @@ class Cluster:
                 return None  # it has ended since
             if seen[1] != sorted(node.name for node in self if node is not primary):
                 return None
+            if self.expects_conflicts:
+                for saved in self.dir.glob("*/data.saved-wal/diverged-*"):
+                    shutil.rmtree(saved)
             status = self.pgcm(self["p1"], "status", "--json")
             seen.append(status)
             return primary if status.code == 0 and status.json["primary"] == primary.name else None

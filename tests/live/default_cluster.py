@@ -1,19 +1,18 @@
-"""A scenario on three nodes made by `pgcm init` and `pgcm join`, with default settings."""
+"""A scenario on a cluster made by `pgcm init` and `pgcm join`, with default settings."""
 from local_cluster import LocalCluster
 from scenario import Scenario
 from waiting import until
 
 
 class DefaultCluster(Scenario):
+    size = 3
+
     def make_cluster(self):
         cluster = LocalCluster()
         first = cluster.add_node()
         line = cluster.init(first)
         cluster.start_agents(first)
-        for _ in range(2):
-            node = cluster.add_node()
-            cluster.join(node, line).expect(0)
-            cluster.start_agents(node)
+        cluster.add_standbys(line, self.size - 1)
         return cluster
 
     def setUp(self):
@@ -23,10 +22,19 @@ class DefaultCluster(Scenario):
         until("a synchronous standby",
               lambda: self.primary.sql("SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'"))
         # A new vote counts only after lease.ttl. Until then a crash leads to an election instead of a restart.
-        until("all votes count for the primary", lambda: self.valid_votes() == 3)
+        until("all votes count for the primary", lambda: self.size < 3 or self.valid_votes() == self.size)
 
     def votes(self):
         return (self.primary.get("/view")[1].get("lease") or {"votes": []})["votes"]
 
     def valid_votes(self):
         return sum(vote["held"] and (vote["valid_for_ms"] or 0) > 0 for vote in self.votes())
+
+    def wait_alert(self, code, *nodes):
+        """`pgcm status` on the primary's host is degraded, with this alert for exactly these nodes."""
+        def raised():
+            status = self.cluster.status(self.primary)
+            alerts = [alert for alert in status["alerts"] if alert["code"] == code and alert["severity"] != "notice"]
+            complete = [alert["node"] for alert in alerts] == [node.name for node in nodes]
+            return complete and status["verdict"] == "degraded" and alerts
+        return until(lambda: f"the alert {code}: {self.cluster.status(self.primary)['alerts']}", raised, 40)

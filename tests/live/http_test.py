@@ -236,8 +236,8 @@ class Http(Scenario):
                     stranger.listen()
                     taken = "127.0.0.1:%d" % stranger.getsockname()[1]
                     reload(taken)
-                    until("a complaint", lambda: "HTTP stays as it was" in node.log())
-                    complaint = next(line for line in node.log().splitlines() if "HTTP stays as it was" in line)
+                    until("a complaint", lambda: "kept the old HTTP settings" in node.log())
+                    complaint = next(line for line in node.log().splitlines() if "kept the old HTTP settings" in line)
                     self.assertIn(f"cannot listen on {taken}: Address already in use", complaint)
                     self.assertIn("another process listens there", complaint)
                     for address in (old, new):

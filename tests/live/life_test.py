@@ -141,7 +141,7 @@ class Life(Hosts):
         begun = f"/var/lib/postgresql/{version}/main.pgcm-new/backup.manifest"
         self.sh(p2, f"while ! test -e {begun}; do sleep 0.01; done; sudo systemctl stop pgcm-watch; test -e {begun}")
         self.sh(p2, "sudo systemctl start pgcm-watch")
-        until("pgBackRest goes on", lambda: "pgBackRest goes on with it" in p2.log())
+        until("pgBackRest goes on", lambda: "pgBackRest resumes its restore" in p2.log())
         self.healthy(p1, "p1", "p2", "p3")
         self.assertEqual(self.sql(p2, "SELECT count(*) FROM kept"), "2")
 

@@ -83,6 +83,12 @@ class LocalCluster(Cluster):
             node.read_address()
         return output
 
+    def add_standbys(self, line, count):
+        for _ in range(count):
+            node = self.add_node()
+            self.join(node, line).expect(0)
+            self.start_agents(node)
+
     def lose_host(self, node):
         """Server, agent and guard die at the same moment."""
         node.freeze_host()

@@ -78,10 +78,10 @@ class Newcomer(Hosts):
 
     def test_2_the_primary_is_lost_and_comes_back(self):
         p1, p2, _, _ = self.cluster
-        p1.kill_service_and_server()
+        p1.machine.power_off()
         new = until("another primary", lambda: self.status(p2).get("primary") not in (None, "p1") and self.status(p2)["primary"])
         self.assertEqual(self.sql(self.cluster[new], "SELECT row FROM kept"), "1")
-        self.sh(p1, "sudo systemctl start pgcm-watch")
+        p1.machine.boot()
         self.assertEqual(self.healthy(p1, "p1", "p2", "p3"), new)
 
     def test_3_a_standby_is_copied_anew(self):
@@ -104,7 +104,7 @@ class Newcomer(Hosts):
         self.agent(stays, f"remove {gone.name} --yes")
         self.healthy(stays, *left)
         until("the end of its agent", lambda: gone.shell("systemctl is-active pgcm-watch").out in ("inactive\n", "failed\n"))
-        self.assertIn("no member of the cluster any more", self.agent(gone, "watch", 5).err)
+        self.assertIn("no longer a member of the cluster", self.agent(gone, "watch", 5).err)
         self.assertEqual(self.sql(self.cluster[primary], f"SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgcm_{gone.name}'"), "0")
         line = self.sh(self.cluster[primary], "sudo pgcm init --yes").out
         self.sql(gone, "SELECT pg_promote()")
@@ -144,7 +144,7 @@ class Newcomer(Hosts):
         self.assertIn("cannot adopt server", self.sh(p4, "sudo pgcm init --adopt --yes", 5).err)
         self.assertEqual(p4.shell(files).out, before)
         small = "mount -t tmpfs -o mode=755,size={} tmpfs /var/lib/postgresql && chown postgres: /var/lib/postgresql"
-        for size, code, says in (("20m", 1, "No space left on device"), ("70m", 5, "there is no room for a second copy")):
+        for size, code, says in (("20m", 1, "No space left on device"), ("70m", 5, "not enough disk space for a clone")):
             self.sh(p4, small.format(size))
             self.assertIn(says, self.sh(p4, line, code).err)
             self.sh(p4, "umount /var/lib/postgresql; rm -rf /etc/postgresql/*")
@@ -162,7 +162,7 @@ class Newcomer(Hosts):
         primary = self.cluster[self.status(self.cluster["p2"])["primary"]]
         line = self.sh(primary, "sudo pgcm init --yes").out.strip()
         lost = next(node for node in others if node is not primary)
-        lost.kill_service_and_server()
+        lost.machine.power_off()
         started = self.sql(primary, "SELECT pg_postmaster_start_time()")
         line += " --name db4"
         for moment in ("0.3", "0.8", "1.5", "3", "5"):

@@ -124,7 +124,7 @@ class Names(Scenario):
         self.cluster.configure({"sync.strict": "true"}, [other])
         self.cluster.start_agents(other)
         until(lambda: f"an alert: {self.alerts(primary)}", lambda: "configuration_differs" in self.alerts(primary)[0])
-        self.assertIn("p2 has another configuration than this host: sync.strict=true there, sync.strict=false here",
+        self.assertIn("p2 differs from this host's: sync.strict=true there, sync.strict=false here",
                       self.alerts(primary)[0]["configuration_differs"])
 
     def call_as_before(self, standby, conninfo):

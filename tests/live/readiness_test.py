@@ -6,13 +6,13 @@ import shutil
 import signal
 from pathlib import Path
 
-from joined_scenario import STRICT, JoinedScenario
+from default_cluster import DefaultCluster
 from processes import run
 from scenario import main
 from waiting import until
 
 
-class Readiness(JoinedScenario):
+class Readiness(DefaultCluster):
     def reload(self, node):
         loaded = node.log().count(" configuration: ")
         node.agent.send_signal(signal.SIGHUP)
@@ -84,7 +84,7 @@ class Readiness(JoinedScenario):
         self.assertIs(self.cluster.healthy(), self.primary)
 
     def test_7_strict_failover_without_track_activities(self):
-        self.cluster.configure(STRICT)
+        self.cluster.configure({"sync.mode": '"quorum"', "sync.strict": "true"})
         for node in self.cluster:
             self.reload(node)
         until("all agents use promises", lambda: self.primary.value(

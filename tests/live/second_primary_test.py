@@ -1,11 +1,14 @@
 #!/usr/bin/python3
 """Neither a standby that promotes itself nor a candidate that restarts may cost an acknowledged row."""
-from joined_scenario import JoinedScenario
+import shutil
+
+from archiving_cluster import saved_wal
+from default_cluster import DefaultCluster
 from scenario import Scenario, main
 from waiting import until
 
 
-class TwoNodes(JoinedScenario):
+class TwoNodes(DefaultCluster):
     size = 2
 
     def test_standby_that_promotes_itself_is_rewound(self):
@@ -18,6 +21,13 @@ class TwoNodes(JoinedScenario):
         self.assertIs(self.cluster.primary(), self.primary)
         self.assertEqual(self.primary.postmaster(), postmaster)
         until("the standby has all rows", lambda: standby.value("SELECT count(*) FROM orders") == 27)
+
+        self.wait_alert("wal_diverged", standby)
+        saved, = saved_wal(standby, "diverged")
+        self.assertTrue(list(saved.glob("00000002" + "?" * 16)))
+        self.assertIn(str(saved), self.cluster.pgcm(standby, "history", "--json").out)
+        shutil.rmtree(saved)
+        self.cluster.healthy()
 
 
 class ThreeNodes(TwoNodes):

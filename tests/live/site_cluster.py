@@ -34,10 +34,7 @@ class SiteScenario(Scenario):
             cluster.bin_dir = (first.data / "postmaster.opts").read_text().split()[0].removesuffix("/postgres")
             cluster.as_owner("pg_ctl", "restart", "-w", "-D", first.data, "-l", first.server_log)
         cluster.start_agents(first)
-        for _ in range(2):
-            node = cluster.add_node()
-            cluster.join(node, line).expect(0)
-            cluster.start_agents(node)
+        cluster.add_standbys(line, 2)
         if self.toml:
             cluster.configure(self.toml)
             self.restart_agents(cluster)

@@ -24,7 +24,7 @@ class SlotNames(Scenario):
         def active_slots():
             return {name for name, in primary.sql("SELECT slot_name FROM pg_replication_slots WHERE active")}
         tokyo = self.join_as("東京", line)
-        osaka = self.join_as("大阪", self.cluster.init(primary))
+        osaka = self.join_as("大阪", line)
         until(active_slots, lambda: active_slots() == {"pgcm_______", "pgcm_______8bf892b3"})
 
         self.cluster.pgcm(primary, "remove", "東京", "--yes").expect(0)

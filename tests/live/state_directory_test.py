@@ -8,6 +8,7 @@ import threading
 
 from clients import Clients, overlap
 from cluster import PGCM, SOURCE, set_key
+from default_cluster import DefaultCluster
 from local_cluster import LocalCluster
 from processes import run
 from scenario import Scenario, main
@@ -50,18 +51,7 @@ def has_full_reserve(node):
     return False
 
 
-class FullDisk(Scenario):
-    def make_cluster(self):
-        cluster = LocalCluster()
-        first = cluster.add_node()
-        line = cluster.init(first)
-        cluster.start_agents(first)
-        for _ in range(2):
-            node = cluster.add_node()
-            cluster.join(node, line).expect(0)
-            cluster.start_agents(node)
-        return cluster
-
+class FullDisk(DefaultCluster):
     def move_state_to_small_disk(self, node):
         copy = node.dir / "state-copy"
         run("cp", "-a", node.state, copy).expect(0)
@@ -85,6 +75,7 @@ class FullDisk(Scenario):
         timeline = old.timeline()
 
         with kept_full(standbys[0].state), kept_full(standbys[1].state):
+            self.wait_alert("state_unwritable", *standbys)
             with Clients(self.cluster, patience=15, login_timeout=1) as clients:
                 clients.wait_rows(20, old)
                 self.cluster.lose_host(old)
