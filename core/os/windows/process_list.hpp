@@ -1,4 +1,5 @@
 #pragma once
+// Visits every process of the host. Does not allocate.
 #include "descriptor.hpp"
 #include "system.hpp"
 
