@@ -60,6 +60,8 @@ endforeach()
 pgcm_live_test(newcomer_versions GROUP versions NEEDS hosts COMMAND ${live}/matrix
     --only newcomer:Newcomer.test_1_one_command_a_host:Newcomer.test_2_the_primary_is_lost_and_comes_back 13 17 18)
 pgcm_live_test(slots_versions GROUP versions NEEDS root COMMAND ${live}/matrix --only wal_consumers:Slots 17 18)
+pgcm_live_test(after_boot_13 GROUP versions NEEDS root COMMAND ${live}/matrix --only standby_start:AfterBoot 13)
+set_tests_properties(live_after_boot_13 PROPERTIES RESOURCE_LOCK default_ports)
 pgcm_live_test(site_settings_versions GROUP versions NEEDS root COMMAND ${live}/matrix --only site_settings 13 18)
 pgcm_live_test(site_settings_12 GROUP versions NEEDS root micromamba COMMAND ${live}/matrix --only site_settings 12)
 # Where everybody may create in schema public, and pgcm's role is a superuser.
