@@ -55,12 +55,16 @@ std::string host_name() {
     return name.data();
 }
 
+// Looked up once, so that the history still names the caller after switch_user().
 std::string user_name() {
-    std::array<char, 4096> buffer{};
-    passwd entry{};
-    passwd* found = nullptr;
-    ::getpwuid_r(::getuid(), &entry, buffer.data(), buffer.size(), &found);
-    return found != nullptr ? found->pw_name : std::to_string(::getuid());
+    static const std::string name = [] {
+        std::array<char, 4096> buffer{};
+        passwd entry{};
+        passwd* found = nullptr;
+        ::getpwuid_r(::getuid(), &entry, buffer.data(), buffer.size(), &found);
+        return found != nullptr ? found->pw_name : std::to_string(::getuid());
+    }();
+    return name;
 }
 
 Result<std::optional<Account>> account_of(const std::string& run_as) {

@@ -23,6 +23,7 @@ Result<void> switch_user(const std::string& name) {
     if (!found) return fail(found.error());
     if (!*found) return {};
 
+    (void)user_name();  // remembers the caller
     const auto& identity = **found;
     if (::setgroups(identity.groups.size(), identity.groups.data()) != 0 || ::setgid(identity.group) != 0 ||
         ::setuid(identity.user) != 0)
