@@ -203,6 +203,9 @@ bool worth_storing(const State& stored, const State& now) {
     const auto after = durable_part(now);
     const auto grown = bytes_between(before.last_lsn.value_or(Lsn{}), after.last_lsn.value_or(Lsn{}));
     before.last_lsn = after.last_lsn;
+    // The next agent in this boot inherits the timers. One that has ended since would make it skip its waiting time.
+    const auto has_ended = [&](auto timer) { return stored.*timer && !(now.*timer); };
+    if (has_ended(&State::local_down_since) || has_ended(&State::no_primary_since)) return true;
     return grown >= segment || before != after || stored.tried != now.tried;
 }
 

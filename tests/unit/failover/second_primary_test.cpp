@@ -169,6 +169,15 @@ TEST_F(SecondPrimary, PromotionIsAnnouncedAndAwaited) {
     EXPECT_FALSE(after(1s).decision.says.promoting);
 }
 
+TEST(StoredTimers, AreRemovedWhenTheyEnd) {
+    for (const auto timer : {&State::local_down_since, &State::no_primary_since}) {
+        State running;
+        running.*timer = start;
+        EXPECT_TRUE(worth_storing(running, {}));
+        EXPECT_FALSE(worth_storing(running, running));
+    }
+}
+
 struct Lockout : SecondPrimary {
     Lockout() {
         policy.members = Edition{1, 1};
