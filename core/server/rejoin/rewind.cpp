@@ -139,6 +139,8 @@ Detail Rejoin::recover_alone() {
     auto& argv = invocation.argv;
     argv.insert(argv.end(), {"--single", "-F", "-D", settings().data_dir});
     if (!settings().config_file.empty()) argv.insert(argv.end(), {"-c", "config_file=" + settings().config_file});
+    // Otherwise the checkpoint at the end removes WAL that pg_rewind reads, and the node is cloned.
+    argv.insert(argv.end(), {"-c", survey_.major_version >= 13 ? "wal_keep_size=2000000" : "wal_keep_segments=125000"});
     argv.emplace_back("template1");
     const auto recovered = co_await run_to_end(std::move(invocation));
     if (!recovered) co_return fail(recovered.error());
