@@ -79,6 +79,13 @@ std::string http_address(const std::string& address) {
     return (address.starts_with("127.") ? address : "127.0.0.1") + ":9889";
 }
 
+std::string http_address_for_standby(const std::string& of_primary, const std::string& address) {
+    for (const auto* on_every_host : {"unix:", "127.", "localhost:", "[::1]:", "0.0.0.0:", "[::]:", "*:", ":"})
+        if (of_primary.starts_with(on_every_host)) return of_primary;
+    const bool is_ipv6 = address.find(':') != std::string::npos;
+    return (is_ipv6 ? "[" + address + "]" : address) + of_primary.substr(of_primary.rfind(':'));
+}
+
 std::string listen_addresses_including(const std::string& current, const std::string& address) {
     const auto entries = listen_entries(current);
     if (listens_on(entries, address)) return current;

@@ -9,6 +9,8 @@ Result<std::string> first_host_address();
 Result<void> check_address(const std::string& address, bool on_loopback);
 // For serve.listen. Several nodes on one machine have a loopback address each, and listen there.
 std::string http_address(const std::string& address);
+// An entry of the primary's serve.listen for a standby: an address of the primary's host is replaced by `address`.
+std::string http_address_for_standby(const std::string& of_primary, const std::string& address);
 
 // A value of listen_addresses that includes `address`; `current` if it does. A server that listens only on localhost
 // gets "*".

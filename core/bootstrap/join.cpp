@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/host_settings.hpp"
@@ -197,6 +198,18 @@ class Join {
         return {};
     }
 
+    void adapt_http_addresses() {
+        std::set<std::string> entries;
+        bool changed = false;
+        for (const auto& entry : cluster_.config.serve.listen) {
+            const auto here = http_address_for_standby(entry, address_);
+            changed = changed || here != entry;
+            entries.insert(config::toml_readable(here));
+        }
+        if (changed)
+            toml_ = config::with_value(toml_, "serve", "listen", fmt::format("[{}]", fmt::join(entries, ", ")));
+    }
+
     Result<void> plan_configuration() {
         toml_ = for_this_host(cluster_.toml, name_, server_);
         const auto set = [&](std::string_view section, std::string_view key, const std::string& value) {
@@ -207,7 +220,10 @@ class Join {
             set("postgres", "config_file", "");
         }
         if (server_.bin_dir != cluster_.config.server.bin_dir) set("postgres", "bin_dir", server_.bin_dir);
-        if (address_.starts_with("127.")) set("serve", "listen", http_address(address_));
+        if (address_.starts_with("127."))
+            set("serve", "listen", http_address(address_));
+        else
+            adapt_http_addresses();
 
         // A clone gets the primary's unix_socket_directories.
         auto standby = server_;
