@@ -27,6 +27,11 @@ asio::awaitable<void> wait_for_alerts_to_clear(const config::Config& config, con
         return alert.severity != Severity::notice && std::ranges::count(known, alert.code, &Alert::code) == 0;
     };
     const std::function cleared = [&](const View& view) {
+        // A switchover needs the agents' sessions on the primary, and they reconnect only with their next probe.
+        for (const auto* primary : primaries(view, cluster_system(view)))
+            for (const auto& node : view.nodes)
+                if (has_session(node, agent_session(node.node)) && !has_session(*primary, agent_session(node.node)))
+                    return false;
         return std::ranges::none_of(failover::assess(view, config.policy), is_new);
     };
     co_await probe_until(config, 10s, cleared);
