@@ -150,7 +150,7 @@ void return_to(DecisionContext& context, const Observation& primary) {
         return;
     }
     context.say(Rule::former_primary_rejoins, context.local.node, {{"primary", primary.node.str()}});
-    context.act(ActionKind::rejoin, primary.node);
+    context.act(ActionKind::rejoin, primary.node, std::string(context.state.promoted_itself ? lost_conflict : ""));
 }
 
 // The agent of a primary that died has the lease: another node takes over without waiting for a ttl. `patience` is the

@@ -126,6 +126,17 @@ TEST_F(SecondPrimary, IsRewoundAfterItsRestartAsStandby) {
     EXPECT_FALSE(after(1s).state.promoted_itself);
 }
 
+TEST_F(SecondPrimary, KeepsItsWalAfterAFence) {
+    promote(b());
+    after(1s);
+    stop(b());
+    view.host->process = Process::stopped;
+    view.host->directory_role = DataDirectoryRole::primary;
+    view.host->looked_at = view.at + 1s;
+    const Action rejoin{ActionKind::rejoin, called("a"), std::string(lost_conflict)};
+    EXPECT_EQ(after(1s).decision.actions, std::vector{rejoin});
+}
+
 TEST_F(SecondPrimary, RestartingCandidateIsAwaitedForALimitedTime) {
     begin_election();
     EXPECT_FALSE(gives(Rule::candidate_awaited));
