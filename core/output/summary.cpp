@@ -68,7 +68,7 @@ std::string replay_text(const View& view, const Observation& node, const NodeSum
     // The nodes are not probed at the same instant, and even an idle primary writes a few records.
     constexpr std::uint64_t wal_page = 8192;
     const bool replayed_all = node.replayed >= node.received && !node.replays_own_wal;
-    const bool is_idle = seen.streaming && seen.lag_bytes < wal_page && *node.replay_age > 10s;
+    const bool is_idle = seen.streaming && *node.replay_age > 10s && seen.lag_bytes < wal_page;
     if (replayed_all && (primary == nullptr || !primary->written || is_idle)) return "";
     return duration(*node.replay_age);
 }

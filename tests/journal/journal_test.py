@@ -31,6 +31,7 @@ class Pen:
 
     def __init__(self):
         first = json.loads(SAMPLE.read_text())
+        first["decision"]["election"] = None  # smaller records, so that the files hold more decisions
         self.gone = copy.deepcopy(first)
         self.back = first
         lost = self.gone["view"]["nodes"][0]
@@ -92,7 +93,7 @@ class Journal(unittest.TestCase):
         self.assertEqual((late["decisions"], sum(entry["kind"] == "decision" for entry in late["entries"])),
                          (pen.decisions, 100))
         text, _ = self.pgcm("history", "--table", memory=MEMORY)
-        self.assertGreater(text.count(b"does not accept (refused)"), pen.decisions // 7)
+        self.assertGreater(text.count(b"does not accept connections (refused)"), pen.decisions // 7)
         one = self.read("history", "--explain", pen.decisions, memory=MEMORY)
         self.assertEqual(one["record"]["view"]["taken_at"], moment(pen.number - 1))
 

@@ -56,7 +56,8 @@ class Adopt(Scenario):
         status = run(PGCM, "status", "-c", file, "--json").json
         self.assertEqual(status["primary"], primary.name)
         # Three nodes are three voters, and no agent runs yet.
-        self.assertEqual([alert["code"] for alert in status["alerts"]], ["primary_without_lease"], status["alerts"])
+        self.assertEqual([alert["code"] for alert in status["alerts"]],
+                         ["primary_without_lease"] + ["agent_missing"] * 3, status["alerts"])
 
         # To every host, with what differs there.
         for node in self.cluster:

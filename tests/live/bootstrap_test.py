@@ -218,6 +218,7 @@ class Bootstrap(Scenario):
 
         self.cluster.pgcm(self.first, "switchover", "--yes").expect(0)
         append(second.data / "pg_hba.conf", "host all late 192.0.2.0/24 scram-sha-256\n")
+        self.cluster.pgcm(second, "alter", self.first.name, "nofailover=true").expect(0)  # it lacks that rule
         self.assertEqual(admitted(self.grow(line), "late"), {("host", "192.0.2.0")}, "the line names a standby now")
 
     def test_programs_on_the_path(self):

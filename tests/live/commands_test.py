@@ -238,6 +238,8 @@ class Commands(Scenario):
         self.cluster.start_agents(node)
         self.assertIn("already works", self.pgcm(node, "watch").expect(6).err)
         self.pgcm(node, "watch", "--once").expect(6)
+        self.cluster.start_agents(self.primary, self.standbys[1])
+        self.cluster.healthy()
         self.assertEqual(self.pgcm(node, "status").code, 0)
         self.assertEqual(self.cluster.end_agents(node), [0])
 

@@ -119,7 +119,7 @@ class Rebuilding(Scenario):
         before = self.state_of(self.standby)
         told = self.cluster.pgcm(self.standby, "demote", "--yes").expect(0).json
         self.assertEqual([step["state"] for step in told["steps"]], ["skipped"])
-        self.assertIn("streams", told["steps"][0]["detail"])
+        self.assertIn("already streaming", told["steps"][0]["detail"])
         self.assertEqual(self.state_of(self.standby), before)
 
     def test_the_question_tells_what_becomes_of_the_directory(self):

@@ -316,7 +316,7 @@ class Doctor(Scenario):
             alerts = self.cluster.status(self.p2)["alerts"]
             told = [alert["text"] for alert in alerts if alert["code"] == "lease_stranger"]
             self.assertEqual(len(told), 1, alerts)
-            self.assertIn(f"(process {pid} of role postgres, application_name backup) holds the lock of the lease on p3",
+            self.assertIn(f"(process {pid} of role postgres, application_name backup) holds the advisory lock of the lease on p3",
                           told[0])
 
     def test_the_data_directory_of_another_node(self):

@@ -75,7 +75,7 @@ class History(Scenario):
         run(PGCM, "history", "-c", new.toml, "--explain", "100000").expect(2)
 
         log = new.log()
-        for line in (r'alert: no node is .* code="no_primary"$', r'alert: over: no_primary code="no_primary" over=true$',
+        for line in (r'alert: no primary .* code="no_primary"$', r'alert: over: no_primary code="no_primary" over=true$',
                      rf'alert: {old.name} does not accept .* code="node_unreachable" node="{old.name}"$',
                      rf'reason: {new.name} is the .* rule="(best|only)_standby" node="{new.name}"$',
                      rf'operation: promote {new.name} to primary action="promote" step="begins"$',

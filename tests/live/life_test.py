@@ -155,6 +155,7 @@ class Life(Hosts):
         until("Barman receives WAL", lambda: self.sql(p1, "SELECT active FROM pg_replication_slots WHERE slot_name = 'barman'") == "t")
         self.sh(p2, f"{barman} switch-wal --force --archive main && {barman} backup --wait main", seconds=60)
         self.sql(p1, "INSERT INTO kept VALUES (3)")
+        until("the agent has finished its rejoin", lambda: p2.operation() is None)
         self.agent(p2, "demote --method barman --yes")
         self.assertEqual(self.sql(p2, "SELECT count(*) FROM kept"), "3")
         self.healthy(p1, "p1", "p2", "p3")

@@ -114,7 +114,7 @@ class Newcomer(Hosts):
         self.sh(gone, line)
         self.assertIn("main.before-pgcm", self.sh(gone, f"ls /var/lib/postgresql/{self.cluster.version}").out, "nothing is deleted")
         self.healthy(gone, *left, gone.name)
-        told = self.sh(self.cluster[primary], "journalctl -u pgcm-watch | grep 'seeks the lease' | tail -n 1").out
+        told = self.sh(self.cluster[primary], "journalctl -u pgcm-watch | grep 'acquiring the lease' | tail -n 1").out
         self.assertRegex(told, r" [0-9.]+ s left", "with the third voter a lease begins, and the primary has its time")
 
     def test_5_what_is_wrong_changes_nothing(self):

@@ -135,7 +135,7 @@ class OnAScreen(Scenario):
             self.cluster.start_agents(old)
             text = until(lambda: f"the copy:\n{here.text()}",
                          lambda: re.search(r"copied +\[#+\.+\] .* of .* %", text := here.text()) and text)
-            self.assertIn(f"running   rejoin of {old.name}, with {new.name}: at its step pg_basebackup, begun ", text)
+            self.assertIn(f"running   rejoin of {old.name}, with {new.name}: at step pg_basebackup, begun ", text)
             done, total, percent = re.search(r"([\d.]+) MiB of ([\d.]+) MiB, (\d+) %", text).groups()
             self.assertAlmostEqual(float(done) / float(total) * 100, int(percent), delta=10)
             self.wait_row(elsewhere, old, lambda row: row[-2:] == [f"{new.name},", "cloning"])

@@ -2,6 +2,7 @@
 """`pgcm settings`, `restart` and `alter` on a cluster with default settings."""
 import json
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -160,9 +161,17 @@ class Settings(DefaultCluster):
         self.cluster.pgcm(self.primary, "alter", "p1", "priority=high").expect(2)
 
     def test_commands_report_a_failed_login(self):
+        passfile = self.cluster.base / "wrong-passwords"
+        passfile.write_text("*:*:*:*:wrong\n")
+        passfile.chmod(0o600)
+        shutil.chown(passfile, self.cluster.owner)
+        wrong = {"PGPASSFILE": str(passfile)}
+        status = self.cluster.pgcm(self.primary, "status", "--table", environment=wrong).expect(4).out
+        self.assertIn("login failed, primary unknown", status)
+        self.assertNotIn("no primary", status)
         for words in (["settings"], ["settings", "work_mem=9MB", "--yes"], ["pause"], ["resume"],
                       ["switchover", "--yes"], ["remove", "p3", "--yes"], ["follow"], ["sync-standby"]):
-            output = self.cluster.pgcm(self.primary, *words, environment={"PGPASSWORD": "wrong"}).expect(5)
+            output = self.cluster.pgcm(self.primary, *words, environment=wrong).expect(5)
             self.assertRegex(output.err, "could not log in to p1: password authentication failed")
 
 

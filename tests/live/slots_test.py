@@ -62,7 +62,7 @@ class Slots(Scenario):
             plan = self.cluster.pgcm(other, "switchover", "--to", new.name, "--dry-run", "--json").expect(0).json
             return [step["detail"] for step in plan["steps"] if step["name"] == "slots"]
         left = until("a plan with both, once the servers are quick enough", lambda: len(planned()) == 2 and planned())
-        self.assertIn(f"orders_sub, are not kept on {new.name}, so", left[0])
+        self.assertIn(f"orders_sub, do not exist on {new.name}, so", left[0])
         self.assertIn("before_pgcm", left[1])
 
         old.sql("SELECT pg_drop_replication_slot('before_pgcm')")

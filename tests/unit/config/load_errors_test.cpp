@@ -118,7 +118,7 @@ const Case cases[] = {
     {"no_host", "[[node]]\nname = \"p3\"\nconninfo = \"port=1\"\n",
      "f:11:12: node.conninfo: names no host | add host=... with an address that the other nodes can reach"},
     {"libpq_rejects", "[[node]]\nname = \"p3\"\nconninfo = \"host=x foo=bar\"\n",
-     "f:11:12: node.conninfo: not a connection string: invalid connection option \"foo\" | write it as libpq takes it: "
+     "f:11:12: node.conninfo: not a connection string: invalid connection option \"foo\" | use libpq's syntax: "
      "keyword=value pairs, values with spaces in single quotes"},
     {"libpq_rejects_local", "local_conninfo = \"host\"\n",
      "f:9:18: node.local_conninfo: not a connection string: missing \"=\" after \"host\" in connection info string | "
