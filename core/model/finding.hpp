@@ -77,6 +77,7 @@ enum class FindingCode {
     slot_timeout_set,
     track_activities_off,
     query_size_low,
+    wait_events_off,
 };
 
 // What was found on a server, as facts; preflight/check_messages makes a Finding of it.

@@ -66,7 +66,7 @@ struct ServerAudit {
     std::optional<Archiver> archiver;
     std::optional<std::vector<HbaRule>> hba;              // empty: our role may not read it
     std::optional<std::vector<std::string>> file_errors;  // of the configuration files, where our role may read them
-    std::optional<FileEntries> recovery_entries;          // recovery_target*, likewise
+    std::optional<FileEntries> file_entries;              // recovery_target* and track_activities, likewise
     std::optional<ReplicationTest> replication_test;
 
     // Null when it is not known.

@@ -28,10 +28,10 @@ constexpr std::string_view settings_of_nodes =
     " 'recovery_target_action', 'promote_trigger_file', 'wal_receiver_status_interval',"
     " 'idle_replication_slot_timeout'";
 
-// pg_settings shows only what the server was started with. Of several entries for a setting, the last one counts.
-constexpr std::string_view recovery_entries_sql =
+// pg_settings shows only the values of this session. Of several entries for a setting, the last one counts.
+constexpr std::string_view file_entries_sql =
     "SELECT coalesce(json_agg(e), '[]') FROM (SELECT DISTINCT ON (1) lower(name COLLATE \"C\") AS name, setting,"
-    " sourcefile FROM pg_file_settings WHERE name ~* '^recovery_target' ORDER BY 1, seqno DESC) e";
+    " sourcefile FROM pg_file_settings WHERE name ~* '^(recovery_target|track_activities)' ORDER BY 1, seqno DESC) e";
 
 constexpr std::string_view roles = "'pg_monitor', 'pg_checkpoint', 'pg_signal_backend', 'pg_use_reserved_connections'";
 
@@ -91,7 +91,7 @@ Result<FileEntries> read_file_entries(std::string_view text) try {
                         FileEntry{row.at("setting").get<std::string>(), row.at("sourcefile").get<std::string>()});
     return entries;
 } catch (const std::exception& error) {
-    return fail(std::string("could not parse the recovery settings in pg_file_settings: ") + error.what());
+    return fail(std::string("could not parse the entries of pg_file_settings: ") + error.what());
 }
 
 using postgres::Conninfo;
@@ -151,9 +151,9 @@ asio::awaitable<void> ask(Session& session, ServerAudit& seen, milliseconds time
     if (rules) keep(read_hba(*rules), seen.hba, seen.trouble);
     const auto errors = co_await ask_files(session, file_errors_sql(), timeout, seen);
     if (errors) keep(read_file_errors(*errors), seen.file_errors, seen.trouble);
-    std::string entries_sql{recovery_entries_sql};
+    std::string entries_sql{file_entries_sql};
     const auto entries = co_await ask_files(session, std::move(entries_sql), timeout, seen);
-    if (entries) keep(read_file_entries(*entries), seen.recovery_entries, seen.trouble);
+    if (entries) keep(read_file_entries(*entries), seen.file_entries, seen.trouble);
 }
 
 asio::awaitable<void> audit_one(const AuditedServer& audited, postgres::Resolver& resolver, milliseconds timeout,

@@ -202,6 +202,10 @@ constexpr auto messages = std::to_array<Message>({
      "ALTER ROLE {role:i} IN DATABASE {database:i} SET track_activities = on"},
     {query_size_low, "track_activity_query_size is only {value} bytes", status_channel, then_restart,
      "ALTER SYSTEM SET track_activity_query_size = '1kB'"},
+    {wait_events_off, "track_activities is off[ in {file}]",
+     "before PostgreSQL 14 this hides the wait event of the startup process, so a restarted standby never follows the "
+     "primary",
+     "", "ALTER SYSTEM SET track_activities = on", reload},
 });
 
 template <std::size_t n>

@@ -1,6 +1,7 @@
 // Server settings that interfere with the agents: leftovers of a restore, and settings that hide their status.
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/predicate.hpp>
 
 #include "preflight/preflight_context.hpp"
 
@@ -20,9 +21,9 @@ std::optional<Facts> leftover(const ServerAudit& server, bool standby, const std
     const bool loaded = running != nullptr && *running != harmless;
     const bool needs_restart = loaded && standby;
 
-    if (server.recovery_entries) {
-        const auto entry = server.recovery_entries->find(name);
-        if (entry != server.recovery_entries->end() && entry->second.value != harmless)
+    if (server.file_entries) {
+        const auto entry = server.file_entries->find(name);
+        if (entry != server.file_entries->end() && entry->second.value != harmless)
             return Facts{{"setting", name},
                          {"value", entry->second.value},
                          {"file", entry->second.file},
@@ -77,6 +78,23 @@ void check_activity_tracking(PreflightContext& context, const ServerAudit& serve
     if (size && *size < default_query_size) context.raise(query_size_low, warning, server.node, {{"value", *size}});
 }
 
+// PostgreSQL accepts any unique prefix of a Boolean word.
+bool means_off(const std::string& value) {
+    const auto abbreviates = [&](const char* word) { return boost::istarts_with(word, value); };
+    return !value.empty() && std::ranges::any_of(std::array{"off", "false", "no", "0"}, abbreviates);
+}
+
+// Only the files show the server-wide value, because pgcm's role and sessions override it.
+void check_wait_events(PreflightContext& context, const ServerAudit& server) {
+    constexpr int first_unaffected = 140000;
+    const auto* node = context.view.find(server.node);
+    if (node == nullptr || node->server_version >= first_unaffected || !server.file_entries) return;
+
+    const auto entry = server.file_entries->find("track_activities");
+    if (entry != server.file_entries->end() && means_off(entry->second.value))
+        context.raise(wait_events_off, critical, server.node, {{"file", entry->second.file}});
+}
+
 }  // namespace
 
 void check_settings(PreflightContext& context) {
@@ -85,6 +103,7 @@ void check_settings(PreflightContext& context) {
         if (server.witness) continue;
         check_recovery_targets(context, server);
         check_standby_settings(context, server);
+        check_wait_events(context, server);
     }
 }
 

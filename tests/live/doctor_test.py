@@ -194,6 +194,8 @@ class Doctor(Scenario):
         self.p1.sql("ALTER ROLE pgcm SET track_activities = off")
         broken = {"query_size_low": "track_activity_query_size = 100",
                   "receiver_status_off": "wal_receiver_status_interval = 0"}
+        if self.cluster.version <= 13:
+            broken["wait_events_off"] = "track_activities = off"
         if self.cluster.version <= 15:
             broken["promote_trigger_set"] = "promote_trigger_file = 'promote.now'"
         if self.cluster.version >= 18:

@@ -53,7 +53,8 @@ BEGIN
   END LOOP;
 END $traps$"""
 
-EMPTIES_THE_PATH = re.compile(r"SELECT (pg_catalog\.pg_backend_pid\(\), )?pg_catalog\.set_config\('search_path', '', false\)")
+EMPTIES_THE_PATH = re.compile(r"SELECT (pg_catalog\.pg_backend_pid\(\), )?pg_catalog\.set_config\('search_path', '', false\)"
+                              r"|(SET [^;(]*; ?)*SET search_path = '';")
 
 
 def words_of_the_source():

@@ -133,6 +133,7 @@ const CheckResults all{
     {FindingCode::slot_timeout_set, Severity::notice, a, {{"value_ms", std::int64_t{3600000}}}},
     {FindingCode::track_activities_off, Severity::warning, a, {{"role", "pgcm"}, {"database", "pgcm"}}},
     {FindingCode::query_size_low, Severity::warning, a, {{"value", std::int64_t{100}}}},
+    {FindingCode::wait_events_off, Severity::critical, a, {{"file", "/etc/x.conf"}}},
 };
 
 std::vector<Finding> told_all() {
