@@ -142,12 +142,14 @@ class Life(Hosts):
         self.sh(p2, f"while ! test -e {begun}; do sleep 0.01; done; sudo systemctl stop pgcm-watch; test -e {begun}")
         self.sh(p2, "sudo systemctl start pgcm-watch")
         until("pgBackRest goes on", lambda: "pgBackRest resumes its restore" in p2.log())
+        until("the agent has finished its rejoin", lambda: p2.operation() is None)
         self.healthy(p1, "p1", "p2", "p3")
         self.assertEqual(self.sql(p2, "SELECT count(*) FROM kept"), "2")
 
         self.sql(p1, "CREATE ROLE barman SUPERUSER REPLICATION LOGIN PASSWORD 'x'")
-        self.sh(p1, f"echo 'host all,replication barman all scram-sha-256' >>/etc/postgresql/{version}/main/pg_hba.conf")
-        self.sql(p1, "SELECT pg_reload_conf()")
+        for node in (p1, p2, self.cluster["p3"]):
+            self.sh(node, f"echo 'host all,replication barman all scram-sha-256' >>/etc/postgresql/{version}/main/pg_hba.conf")
+            self.sql(node, "SELECT pg_reload_conf()")
         p2.machine.put("/etc/barman.conf", BARMAN.format(place=place, version=version, address=p1.address))
         barman = "cd /tmp && sudo -u postgres barman"
         self.sh(p2, f"install -d -o postgres {place}/barman")
@@ -155,7 +157,6 @@ class Life(Hosts):
         until("Barman receives WAL", lambda: self.sql(p1, "SELECT active FROM pg_replication_slots WHERE slot_name = 'barman'") == "t")
         self.sh(p2, f"{barman} switch-wal --force --archive main && {barman} backup --wait main", seconds=60)
         self.sql(p1, "INSERT INTO kept VALUES (3)")
-        until("the agent has finished its rejoin", lambda: p2.operation() is None)
         self.agent(p2, "demote --method barman --yes")
         self.assertEqual(self.sql(p2, "SELECT count(*) FROM kept"), "3")
         self.healthy(p1, "p1", "p2", "p3")

@@ -33,7 +33,7 @@ class Adoption(Scenario):
         while time.monotonic() < begun + 6:  # a primary without a lease has less
             self.cluster.start_agents(primary)
             until(lambda: f"a majority of the votes\n{primary.log()}",
-                  lambda: "over: primary_without_lease" in primary.log())
+                  lambda: '"primary_without_lease"' not in self.cluster.pgcm(primary, "status", "--json").out)
             self.assertEqual(self.cluster.end_agents(primary), [0])
         self.cluster.start_agents(primary)
         self.assertIs(self.cluster.healthy(), primary)
@@ -110,11 +110,12 @@ class Names(Scenario):
         for node in self.cluster:
             text = text.replace(f"host={node.name} ", f"host={node.address} ")
         primary.machine.put("/etc/pgcm/addresses.toml", text)
-        status = self.cluster.pgcm(primary, "status", "--json", "-c", "/etc/pgcm/addresses.toml").expect(0).json
-        self.assertEqual(status["alerts"], [])
+        status = self.cluster.pgcm(primary, "status", "--json", "-c", "/etc/pgcm/addresses.toml").expect(3).json
+        self.assertEqual([(alert["code"], alert["node"]) for alert in status["alerts"]],
+                         [("agent_missing", "p2"), ("agent_missing", "p3")], "only the primary's agent runs here")
 
     def test_who_may_not_log_in_knows_nothing(self):
-        told = self.cluster["p1"].shell("PGPASSWORD=wrong pgcm status --plugin").expect(3)
+        told = self.cluster["p1"].shell("PGPASSWORD=wrong PGPASSFILE=/dev/null pgcm status --plugin").expect(3)
         self.assertRegex(told.out, "^PGCM UNKNOWN - ours: pgcm may not log in")
 
     def test_agents_with_other_files(self):
