@@ -32,6 +32,7 @@ void Shutdown::shut_down_fast() const {
 
 // All that is done is repeated: a postmaster may have forked, or left orphans, in between.
 asio::awaitable<Result<void>> Shutdown::bring_down(BootTime immediate_at, BootTime kill_at, BootTime give_up_at) {
+    std::optional<int> postmaster;
     for (bool tried = false; !gone(); tried = true) {
         const auto now = clock_.now();
         if (tried && now >= give_up_at) {
@@ -43,11 +44,16 @@ asio::awaitable<Result<void>> Shutdown::bring_down(BootTime immediate_at, BootTi
                                                       left.size(), left.front()),
                            "pgcm must run as root or as the server's user; a process in state D waits for a disk");
         }
+        const auto running = processes();
+        // Alone at the end of a fast shutdown, the postmaster would be taken for an orphaned backend.
+        const bool is_exiting = running.size() == 1 && running.front() == postmaster;
+        if (running.size() > 1) postmaster = postmaster_among(running);
+
         if (now >= kill_at)
-            kill_server(processes(), directory_);
+            kill_server(running, directory_);
         else if (now >= immediate_at)
-            quit_server(processes(), directory_);
-        else
+            quit_server(running, directory_);
+        else if (!is_exiting)
             shut_down_fast();
         auto limit = now + signal_again;
         for (const auto deadline : {immediate_at, kill_at, give_up_at})
