@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <set>
+#include <thread>
 
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/host_settings.hpp"
@@ -13,6 +14,7 @@
 #include "bootstrap/sql.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
+#include "os/clock.hpp"
 #include "os/host_shutdown.hpp"
 #include "os/process.hpp"
 #include "output/json.hpp"
@@ -342,6 +344,13 @@ class Join {
         return fail(wrong.value_or(to_error(*ended, pgcm)));
     }
 
+    // The agents need a moment to load the new membership. An alert that lasts longer does not fail the join.
+    void wait_until_healthy() const {
+        const SystemClock clock;
+        const auto deadline = clock.now() + 5s;
+        while (!as_agent({"status"}) && clock.now() < deadline) std::this_thread::sleep_for(200ms);
+    }
+
     // A member that is down does not fail the join: this host may be its replacement.
     StepResult test_members() const {
         std::vector<std::string> down;
@@ -351,6 +360,7 @@ class Join {
             if (!tested) return fail(tested.error());
             if (!*tested) down.push_back(node.name.str());
         }
+        if (down.empty() && is_superuser()) wait_until_healthy();
         return down.empty() ? "" : fmt::format("unreachable, not tested: {}", fmt::join(down, ", "));
     }
 
