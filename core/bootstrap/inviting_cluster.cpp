@@ -69,8 +69,8 @@ Result<void> fetch_agent_configuration(InvitingCluster& cluster, const Conninfo&
 
 Result<void> find_primary(InvitingCluster& cluster, const Conninfo& contacted, const std::string& code) {
     auto nodes = cluster.config.nodes;
-    std::ranges::stable_partition(nodes,
-                                  [&](const auto& node) { return node.conninfo.get("host") == contacted.get("host"); });
+    std::stable_partition(nodes.begin(), nodes.end(),
+                          [&](const auto& node) { return node.conninfo.get("host") == contacted.get("host"); });
 
     std::vector<std::string> others;
     for (const auto& node : nodes) {

@@ -123,7 +123,7 @@ class SettingsCommand {
         std::vector<Parameter> others;
         for (const auto& change : changes) (lowers_replay_limit(change) ? lowered : others).push_back(change);
         auto primary_last = result_.nodes;
-        std::ranges::rotate(primary_last, primary_last.begin() + 1);
+        std::rotate(primary_last.begin(), primary_last.begin() + 1, primary_last.end());
 
         std::vector<NodeChanges> sequence;
         if (!others.empty())
