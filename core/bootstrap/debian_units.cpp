@@ -21,6 +21,8 @@ Description=PostgreSQL Cluster %i (managed by pgcm-watch.service)
 CollectMode=inactive-or-failed
 
 [Service]
+# systemd deletes a unit's PIDFile after a refused start, and pg_lsclusters would then show the running server as down.
+PIDFile=
 ExecStartPre=/bin/sh -c 'if {0} status >/dev/null; then \
     echo "pgcm runs this server. To restart it: sudo pgcm restart NODE"; exit 1; fi'
 # Once the server of this unit has exited, a running server is one that pgcm has started.

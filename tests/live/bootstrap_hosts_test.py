@@ -46,11 +46,18 @@ class Debian(Hosts):
         until("the hint", lambda: "sudo pgcm restart NODE" in p2.shell(f"systemctl status {UNIT}").out)
         self.assertEqual(p2.postmaster(), postmaster)
         self.assert_no_failed_unit(p2)
+        self.assertIn("online", self.sh(p2, "pg_lsclusters").out)
 
         self.sh(p1, f"systemctl is-active {UNIT}")
         self.agent(p1, "switchover --to p2 --yes")
         self.assertEqual(self.healthy(p1, "p1", "p2", "p3"), "p2")
         self.assert_no_failed_unit(p1)
+
+        self.sh(p1, f"systemctl stop pgcm-watch && pg_ctlcluster --skip-systemctl-redirect {MAIN} stop")
+        self.sh(p1, f"systemctl start {UNIT}")
+        self.assertEqual(p1.outer_pid(int(self.sh(p1, f"systemctl show -P MainPID {UNIT}").out)), p1.postmaster())
+        self.sh(p1, f"systemctl stop {UNIT} && systemctl start pgcm-watch")
+        self.assertEqual(self.healthy(p1, "p1", "p2", "p3"), "p2")
 
     def test_3_members_are_admitted_and_no_other_host(self):
         p1, p2, p3, p4 = self.cluster
