@@ -35,7 +35,7 @@ class SwitchoverCommand {
         answer_.view = observer_.view();
         answer_.report = {"switchover", options_.dry_run, {}};
         if (auto chosen = choose(); !chosen) co_return fail(chosen.error());
-        look_at_slots();
+        note_manual_work();
         if (options_.agree && !options_.dry_run)
             if (auto agreed = options_.agree(plan()); !agreed) co_return fail(agreed.error());
         phase_began_ = clock_.now();
@@ -67,14 +67,18 @@ class SwitchoverCommand {
     }
 
     // What is left to a person: told in the plan, and in the report as steps that are skipped.
-    void look_at_slots() {
+    void note_manual_work() {
         const auto leave = [&](const Alert& alert) {
             const auto what = "transfer replication slots to " + to_.str();
             answer_.report.steps.push_back(step_of("slots", what, StepState::skipped, output::words(alert)));
         };
         if (const auto alert = failover::assess_logical_slots(answer_.view, to_)) leave(*alert);
-        for (const auto& alert : failover::assess(answer_.view, config_.policy))
+        for (const auto& alert : failover::assess(answer_.view, config_.policy)) {
             if (alert.code == AlertCode::slot_retains_wal) leave(alert);
+            if (alert.code == AlertCode::hba_differs && alert.node == to_)
+                answer_.report.steps.push_back(
+                    step_of("pg_hba", "copy pg_hba.conf to " + to_.str(), StepState::skipped, output::words(alert)));
+        }
     }
 
     Result<void> choose() {

@@ -47,6 +47,8 @@ class Readiness(DefaultCluster):
         alert = self.wait_alert("hba_differs", *self.standbys)[0]
         lines = (self.primary.data / "pg_hba.conf").read_text().splitlines()
         self.assertIn("shop app", lines[alert["facts"]["line"] - 1])
+        plan = self.cluster.pgcm(self.primary, "switchover", "--dry-run").expect(0).out
+        self.assertIn("could lock clients out", plan)
         allow(self.standbys[0])
         self.wait_alert("hba_differs", self.standbys[1])
         allow(self.standbys[1])
