@@ -128,8 +128,8 @@ void Reader::File::check_section(const toml::key& key, const toml::node& value) 
     const auto name = key.str();
     if (name == "refused_until_edited")
         return fail(key.source(), name, "the installed example must be edited before use",
-                    "add your servers and remove this line; on a database host, `sudo -u postgres pgcm config init` "
-                    "prints a configuration for the running cluster");
+                    "run `sudo pgcm init` to create a cluster, or `sudo pgcm config init` to print a configuration for "
+                    "a running one");
     const auto* known = known_section(name);
     if (known == nullptr)
         return fail(key.source(), shown(name),
