@@ -281,7 +281,7 @@ std::string untold(const JournalRecord& record) {
         return reason.rule == Rule::conflict_unelected || reason.rule == Rule::candidate_awaited;
     };
     const auto reports_unelected = [&](const Observation& node) {
-        return failover::word_of(node.node, view, policy).value_or(Word{}).unelected;
+        return failover::word_of(node.node, record.view, record.policy).value_or(Word{}).unelected;
     };
     if (std::ranges::any_of(decision.reasons, needs_agent_status) || std::ranges::any_of(view.nodes, reports_unelected))
         return "the status of another agent";
