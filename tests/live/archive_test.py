@@ -98,6 +98,14 @@ class Archive(Scenario):
         for node in self.cluster:
             self.assertNotIn("pg_basebackup", node.log())
 
+    def test_foreign_timeline_under_strict(self):
+        self.cluster.configure({"sync.mode": '"quorum"', "sync.strict": "true"})
+        for node in self.cluster:
+            node.agent.send_signal(signal.SIGHUP)
+        until("all agents use promises", lambda: self.primary.value(
+            "SELECT count(*) FROM pg_stat_activity WHERE usename = 'pgcm' AND query LIKE '%| promises%'") == 3)
+        self.test_foreign_timeline()
+
 
 if __name__ == "__main__":
     main()
