@@ -122,15 +122,13 @@ const Case cases[] = {
      "keyword=value pairs, values with spaces in single quotes"},
     {"libpq_rejects_local", "local_conninfo = \"host\"\n",
      "f:9:18: node.local_conninfo: not a connection string: missing \"=\" after \"host\" in connection info string | "
-     "write "
-     "it as libpq takes it: keyword=value pairs, values with spaces in single quotes"},
+     "use libpq's syntax: keyword=value pairs, values with spaces in single quotes"},
     {"libpq_repeats_a_password", "[[node]]\nname = \"p3\"\nconninfo = \"host=x password=my geheim\"\n",
      "f:11:12: node.conninfo: not a connection string: missing \"=\" after \"********\" in connection info string | "
-     "write "
-     "it as libpq takes it: keyword=value pairs, values with spaces in single quotes"},
+     "use libpq's syntax: keyword=value pairs, values with spaces in single quotes"},
     {"libpq_repeats_a_uri", "[[node]]\nname = \"p3\"\nconninfo = \"postgresql://u:ge%zzheim@x/\"\n",
-     "f:11:12: node.conninfo: not a connection string: invalid percent-encoded token: \"********\" | write it as libpq "
-     "takes it: keyword=value pairs, values with spaces in single quotes"},
+     "f:11:12: node.conninfo: not a connection string: invalid percent-encoded token: \"********\" | use libpq's "
+     "syntax: keyword=value pairs, values with spaces in single quotes"},
     {"bad_port", "[[node]]\nname = \"p3\"\nconninfo = \"host=x port=99999\"\n",
      "f:11:12: node.conninfo: port \"99999\" is not between 1 and 65535"},
     {"ports_and_hosts", "[[node]]\nname = \"p3\"\nconninfo = \"host=x,y port=1,2,3\"\n",
