@@ -293,10 +293,10 @@ std::optional<SignOfLife> sign_of_life(const View& view, const State& state, con
         if (node.node != view.local && is_being_promoted(node))
             return SignOfLife{node.node, {Rule::promotion_under_way, node.node, {}}, std::nullopt};
     for (const auto& node : view.nodes)
-        if (auto life = rejects(node, view, state, policy)) return life;
-    for (const auto& node : view.nodes)
         if (is_awaited_candidate(node, view, state, policy))
             return SignOfLife{std::nullopt, {Rule::candidate_awaited, node.node, {}}, std::nullopt};
+    for (const auto& node : view.nodes)
+        if (auto life = rejects(node, view, state, policy)) return life;
     if (state.locked_out) return SignOfLife{std::nullopt, {Rule::locked_out, view.local, {}}, std::nullopt};
     if (state.by_promises) return std::nullopt;  // who hears the primary promises nothing
     for (const auto& node : view.nodes)

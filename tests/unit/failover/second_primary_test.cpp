@@ -180,6 +180,43 @@ TEST_F(SecondPrimary, PromotionIsAnnouncedAndAwaited) {
     EXPECT_FALSE(after(1s).decision.says.promoting);
 }
 
+TEST_F(SecondPrimary, OrdinaryDivergenceIsNoConflict) {
+    b().timeline.reset();
+    state.parted_from = called("a");
+    const Action rejoin{ActionKind::rejoin, called("a"), ""};
+    EXPECT_EQ(after(1s).decision.actions, std::vector{rejoin});
+}
+
+TEST_F(SecondPrimary, StandbyLastSeenAtTheLossIsAwaited) {
+    stop(a());
+    reports("c", {});
+    after(0s);
+    stop(c());
+    EXPECT_TRUE(after(policy.failover_after).gives(Rule::candidate_awaited));
+}
+
+TEST_F(SecondPrimary, SwitchoverTargetAwaitsAnotherPromotion) {
+    stop(a(), Reach::rejecting);
+    b().switchover = SwitchoverRequest{"id", called("a"), called("b"), Timeline{1}, {}, {}, view.taken_at + 1h, {}};
+    b().sessions->push_back(handover_session("id"));
+    EXPECT_TRUE(after(1s).does(ActionKind::promote));
+
+    Word status;
+    status.promoting = true;
+    reports("c", status);
+    EXPECT_FALSE(after(1s).does(ActionKind::promote));
+}
+
+TEST_F(SecondPrimary, PromotionIsPublishedAtOnce) {
+    begin_election();
+    b().received = Lsn{0x7000};
+    Failover failover{policy, state};
+    const auto step = [&] { return failover.step({view, 0.5, ScanPeriodOver{}}); };
+    ASSERT_TRUE(step().begin);
+    EXPECT_TRUE(step().look_now);
+    EXPECT_TRUE(failover.remark().ends_with("promoting"));
+}
+
 TEST(StoredTimers, AreRemovedWhenTheyEnd) {
     for (const auto timer : {&State::local_down_since, &State::no_primary_since}) {
         State running;
