@@ -108,8 +108,10 @@ Result<Guard> begin_guard(const std::string& real_data_dir, const LeaseFileConte
     if (const auto until = failover::QuorumLease::end_of(left.record, policy.voters()); until && now < *until)
         guard->arm(*until - policy.fence_margin / 2, *until - policy.fence_margin / 4);
     if (left.guard_pid == 0) return guard;
-    if (const auto retired = retire_guard(left.guard_pid, left.guard_start_ticks); !retired)
+    if (const auto retired = retire_guard(left.guard_pid, left.guard_start_ticks); !retired) {
+        guard->disarm();  // the previous one keeps the deadline, and no later agent would know of this one
         return fail(retired.error());
+    }
     return guard;
 }
 

@@ -134,6 +134,12 @@ class Runner {
         auto guard = begin_guard(ignored ? config_.server.data_dir : real.string(), left, config_.policy, clock_.now());
         if (!guard) return fail(guard.error());
         guard_.emplace(std::move(*guard));
+        // If this agent exits before its first renewal, the next one must find the guard, or it stops a valid primary.
+        if (guard_->armed()) {
+            const auto text = lease_document({left.record, guard_->pid(), guard_->start_ticks()}, boot_);
+            if (const auto stored = store_lease_file(config_.state_dir, text); !stored)
+                log_.say(Level::error, "lease", stored.error().what);
+        }
         inherited_ = std::move(left.record);
         return {};
     }

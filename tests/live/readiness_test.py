@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 from pathlib import Path
 
 from default_cluster import DefaultCluster
@@ -36,6 +37,15 @@ class Readiness(DefaultCluster):
         self.wait_alert("agent_missing", *self.standbys)
         until("the primary's agent logs it", lambda: re.search(r'warn.*code="agent_missing"', self.primary.log()))
         self.cluster.start_agents(*self.standbys)
+
+    def test_2b_failed_start_leaves_no_second_guard(self):
+        postmaster = self.primary.postmaster()
+        self.cluster.end_agents(self.primary)
+        with socket.create_server((self.primary.host, 9889)):
+            self.assertIn("cannot listen", self.cluster.pgcm(self.primary, "watch").err)
+        self.cluster.start_agents(self.primary)
+        self.assertEqual(sum("internal-guard" in line for line in self.primary.processes().values()), 1)
+        self.assertEqual(self.cluster.healthy().postmaster(), postmaster)
 
     def test_3_rule_missing_in_pg_hba_conf(self):
         def allow(node):

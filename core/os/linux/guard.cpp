@@ -137,7 +137,8 @@ bool Guard::alive() const {
 Result<bool> retire_guard(int pid, std::uint64_t start_ticks) {
     // The descriptor pins the process; what is checked after it is true of the one that gets the signal.
     const auto process = pid > 0 ? open_pidfd(pid) : Descriptor{};
-    if (!process && pid > 0 && errno != ESRCH && errno != EINVAL)
+    // For the number of a thread, older kernels return EINVAL and newer ones ENOENT.
+    if (!process && pid > 0 && errno != ESRCH && errno != EINVAL && errno != ENOENT)
         return fail(fmt::format("cannot check the previous guard (pid {}): {}", pid, std::strerror(errno)));
     if (!process || pgcm::start_ticks(pid) != start_ticks || !is_guard(pid)) return false;
     if (!signal_pidfd(process, SIGKILL) && errno != ESRCH)

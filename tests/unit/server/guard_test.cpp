@@ -9,6 +9,7 @@
 #include <fstream>
 #include <functional>
 #include <set>
+#include <thread>
 
 #include "os/guard_orders.hpp"
 #include "os/linux/descriptor.hpp"
@@ -269,6 +270,7 @@ TEST_F(GuardTest, RetiresAPredecessor) {
     };
     EXPECT_FALSE(retired(agent.guard_pid, agent.guard_start + 1)) << "the number belongs to another by now";
     EXPECT_FALSE(retired(server.postmaster, start_ticks(server.postmaster).value_or(0))) << "no guard";
+    std::thread([&] { EXPECT_FALSE(retired(::gettid(), agent.guard_start)) << "now a thread's number"; }).join();
     EXPECT_FALSE(test::ended(agent.guard_pid));
     EXPECT_TRUE(retired(agent.guard_pid, agent.guard_start));
     EXPECT_TRUE(test::ended(agent.guard_pid));
