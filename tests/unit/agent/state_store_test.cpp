@@ -81,6 +81,8 @@ TEST_F(StateDir, NothingThereIsNoProblemAndNoMemory) {
 TEST_F(StateDir, OnlyWhatMattersIsWorthADiskWrite) {
     auto later = some_state();
     later.no_primary_since.reset();
+    EXPECT_TRUE(failover::worth_storing(some_state(), later)) << "the next agent must not inherit an ended outage";
+    later.no_primary_since = BootTime{2345s};
     later.last_lsn = Lsn{some_state().last_lsn->value + 1000};
     EXPECT_FALSE(failover::worth_storing(some_state(), later));
     later.last_lsn = Lsn{some_state().last_lsn->value + (16u << 20)};
