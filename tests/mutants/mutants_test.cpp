@@ -1,11 +1,14 @@
 // Runs the tests that are linked with it once for each mutant (mutable_source.py), and expects one of them to fail.
 //
 //     mutants [WORD...]      only those of files whose names have one of these words, such as failover/elect
+//     mutants --listed WORD  of these, only the ones in unproven.txt; with --gtest_filter, against some tests only
 //     mutants --safety       those of safety.txt, which the simulator's worlds must notice
 //
 // unproven.txt lists the mutants that no test notices yet. They are not tried again, unless a WORD names their file. A
 // file may not get more of them: one that is new needs a test, or stands for one that is listed and was renamed.
 // PGCM_REWRITE=1 writes the list anew.
+//
+// The files in equivalent/ list the mutants that cannot change any result, each group under a comment with the reason.
 #include <gtest/gtest.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -17,6 +20,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <set>
@@ -145,6 +149,13 @@ std::set<std::string> lines_in(const std::string& path) {
     return lines;
 }
 
+std::set<std::string> equivalent_mutants() {
+    std::set<std::string> lines;
+    for (const auto& entry : std::filesystem::directory_iterator(folder + "equivalent"))
+        lines.merge(lines_in(entry.path()));
+    return lines;
+}
+
 // Does `work` with each item, some at the same time. False: so says one of them, or a process did not come to its end.
 template <class T, class Work>
 bool in_parallel(const std::vector<T>& items, Work work) {
@@ -193,14 +204,14 @@ int run_safety() {
 
 // Tells of what no test notices and is not listed. False: there is more of it than has gone from the list.
 bool judge(const File& file, int first, const Fate* fates, const std::set<std::string>& gone) {
+    const auto names = lines_of_mutants();
     long unnoticed = 0;
     for (std::size_t i = 0; i < file.mutants().size(); ++i) {
         const auto fate = fates[first + static_cast<int>(i)];
         if (fate == Fate::noticed || fate == Fate::listed) continue;
         const auto& mutant = file.mutants()[i];
-        std::printf("%s:%d: `%s` can be %s, %s\n", file.name().c_str(), mutant.line, mutant.text.c_str(),
-                    mutant.becomes.c_str(),
-                    fate == Fate::no_test_fails ? "and no test fails" : "for no test has it otherwise");
+        std::printf("%s  [line %d, %s]\n", names[static_cast<std::size_t>(first) + i].c_str(), mutant.line,
+                    fate == Fate::no_test_fails ? "no test fails" : "no test reaches it");
         ++unnoticed;
     }
     const auto spare = std::count_if(gone.begin(), gone.end(),
@@ -211,7 +222,8 @@ bool judge(const File& file, int first, const Fate* fates, const std::set<std::s
     return unnoticed <= spare;
 }
 
-int run(const std::vector<std::string>& words) {
+int run(std::vector<std::string> words) {
+    const bool only_listed = std::erase(words, "--listed") > 0;
     const bool rewrites = std::getenv("PGCM_REWRITE") != nullptr;
     ::unsetenv("PGCM_REWRITE");     // the stories know it, too
     auto* concerns = new Concerns;  // gtest ends it
@@ -225,6 +237,7 @@ int run(const std::vector<std::string>& words) {
     auto* fates = shared<Fate>(static_cast<std::size_t>(count));
     const auto lines = lines_of_mutants();
     auto unmatched = lines_in(list_file);
+    const auto equivalent = equivalent_mutants();
     std::vector<int> mutants;
     std::map<const File*, int> firsts;
     int first = 0;
@@ -234,8 +247,11 @@ int run(const std::vector<std::string>& words) {
                             });
         if (wanted) firsts[file] = first;
         for (std::size_t i = 0; i < file->mutants().size(); ++i) {
-            if (unmatched.erase(lines[static_cast<std::size_t>(first)]) > 0) fates[first] = Fate::listed;
-            if (wanted && (rewrites || !words.empty() || fates[first] != Fate::listed)) mutants.push_back(first);
+            const auto& line = lines[static_cast<std::size_t>(first)];
+            const bool listed = unmatched.erase(line) > 0;
+            const bool selected = listed ? rewrites || !words.empty() : !only_listed;
+            if (listed && !equivalent.contains(line)) fates[first] = Fate::listed;
+            if (wanted && selected && !equivalent.contains(line)) mutants.push_back(first);
             ++first;
         }
     }
