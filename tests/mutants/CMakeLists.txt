@@ -6,7 +6,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Debug")
 endif()
 
 set(core ${PROJECT_SOURCE_DIR}/core)
-file(GLOB rules CONFIGURE_DEPENDS ${core}/failover/*.cpp)
+file(GLOB_RECURSE rules CONFIGURE_DEPENDS ${core}/failover/*.cpp)
 foreach(part access page patroni published router)
     list(APPEND rules ${core}/http/${part}.cpp)
 endforeach()
