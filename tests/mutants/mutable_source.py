@@ -20,6 +20,7 @@ STATEMENT = re.compile(r"[ \t]*(?:[a-z_][\w.>*\[\]-]*(?:\([^;{}]*\))? (?:=|\+=|\
 def blanked(text):
     """Of the same length, without all that is no code, and with operators of two characters that are none of ours gone."""
     nothing = r'//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])+\'|^#[^\n]*'
+    nothing += r"|\bPGCM_ASSERT\([^;]*"  # an assertion checks the rules, and is not one
     text = re.sub(nothing, lambda found: re.sub(r"[^\n]", "`", found[0]), text, flags=re.M | re.S)
     return re.sub(r"::|->|==|!=", "__", text)
 
