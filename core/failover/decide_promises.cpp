@@ -14,8 +14,11 @@
 namespace pgcm::failover {
 namespace {
 
-// A standby with the same data that is earlier in the order goes first, if it does so within this time.
-constexpr milliseconds for_each_rank{200};
+// A standby with the same data that is earlier in the order goes first, if it does so within this time. A round of
+// probes takes longer in a large cluster.
+milliseconds time_per_rank(const Policy& policy) {
+    return 200ms * std::max<std::int64_t>(std::ssize(policy.nodes) / 2, 1);
+}
 
 // It was asked to promote its server, which may still do so: until then it cannot promise that somebody else leads.
 bool may_be_promoted_yet(const DecisionContext& context) {
@@ -117,15 +120,21 @@ std::int64_t missed_by(const DecisionContext& context) {
            });
 }
 
+// Candidates that outbid each other would never get enough promises, so only the best one that asks continues.
+bool better_candidate_asks(const DecisionContext& context, const Election& election, int own_rank) {
+    return std::ranges::any_of(election.candidates, [&](const Candidate& other) {
+        if (other.rank.value_or(own_rank) >= own_rank) return false;
+        const auto status = word_of(other.node, context.view, context.policy);
+        return status && status->promise && status->promise->to == other.node;
+    });
+}
+
 // The best standby's turn, or that of the next one with the same data if it does nothing.
 bool may_ask_now(DecisionContext& context, const Election& election, BootTime lost_at) {
     const auto& [view, state, policy, local, serving, decision] = context;
     if (election.winner == local.node) return true;
     if (!election.winner) return false;
-    // The best standby asks already. Two standbys that outbid each other would never get enough promises.
-    const auto word = word_of(*election.winner, view, policy);
-    if (word && word->promise && word->promise->to == *election.winner) return false;
-    // Nor does anybody get in the way of a switchover.
+    // Nobody gets in the way of a switchover.
     const auto* wanted = asked_of_the_lost(view, state);
     if (wanted != nullptr && wanted->to == *election.winner) return false;
     const auto own = std::ranges::find(election.candidates, local.node, &Candidate::node);
@@ -133,7 +142,8 @@ bool may_ask_now(DecisionContext& context, const Election& election, BootTime lo
     if (own == election.candidates.end() || !own->rank || local.timeline != best->timeline ||
         position(local) != position(*best))
         return false;
-    const auto until = lost_at + *own->rank * for_each_rank;
+    if (better_candidate_asks(context, election, *own->rank)) return false;
+    const auto until = lost_at + *own->rank * time_per_rank(policy);
     if (view.at >= until) return true;
     context.wait(Rule::rank_waits, until, {{"rank", *own->rank}});
     return false;
@@ -148,7 +158,7 @@ bool was_outbid(DecisionContext& context) {
         return word && word->promise && word->promise->to == node.node && word->promise->term > context.state.asked;
     };
     const auto place = place_of(local.node, policy) + 1;
-    const auto until = state.asked_at.value_or(BootTime{}) + place * for_each_rank;
+    const auto until = state.asked_at.value_or(BootTime{}) + place * time_per_rank(policy);
     if (view.at >= until || std::ranges::none_of(view.nodes, outbids)) return false;
     context.wait(Rule::rank_waits, until, {{"rank", place}});
     return true;
