@@ -1,8 +1,14 @@
 #include "postgres/password.hpp"
 
+#include <fmt/format.h>
 #include <libpq-fe.h>
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
+#include <openssl/sha.h>
 
+#include <array>
 #include <memory>
+#include <span>
 
 namespace pgcm::postgres {
 namespace {
@@ -16,10 +22,41 @@ Result<std::string> hash_password(const std::string& password, const std::string
     return std::string{hash.get()};
 }
 
+using ScramKey = std::array<unsigned char, SHA256_DIGEST_LENGTH>;
+
+bool derive_key(const ScramKey& salted_password, std::string_view purpose, ScramKey& key) {
+    return HMAC(EVP_sha256(), salted_password.data(), SHA256_DIGEST_LENGTH,
+                reinterpret_cast<const unsigned char*>(purpose.data()), purpose.size(), key.data(), nullptr) != nullptr;
+}
+
+std::string to_base64(std::span<const unsigned char> bytes) {
+    std::basic_string<unsigned char> text(2 * bytes.size() + 4, 0);
+    const auto length = EVP_EncodeBlock(text.data(), bytes.data(), static_cast<int>(bytes.size()));
+    return {text.begin(), text.begin() + length};
+}
+
 }  // namespace
 
 Result<std::string> scram_verifier(const std::string& password) {
     return hash_password(password, "", "scram-sha-256");
+}
+
+// RFC 5802, section 3. Before version 16, libpq has no way to choose the iteration count.
+Result<std::string> scram_verifier_for_random(const std::string& password) {
+    constexpr int iterations = 16, salt_length = 16;
+    std::array<unsigned char, salt_length> salt{};
+    ScramKey salted{}, client_key{}, stored_key{}, server_key{};
+
+    const bool computed =
+        RAND_bytes(salt.data(), salt_length) == 1 &&
+        PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), salt.data(), salt_length, iterations,
+                          EVP_sha256(), SHA256_DIGEST_LENGTH, salted.data()) == 1 &&
+        derive_key(salted, "Client Key", client_key) && derive_key(salted, "Server Key", server_key) &&
+        SHA256(client_key.data(), client_key.size(), stored_key.data()) != nullptr;
+    if (!computed) return scram_verifier(password);  // a FIPS provider refuses so few iterations
+
+    return fmt::format("SCRAM-SHA-256${}:{}${}:{}", iterations, to_base64(salt), to_base64(stored_key),
+                       to_base64(server_key));
 }
 
 Result<std::string> md5_password_hash(const std::string& password, const std::string& role) {
