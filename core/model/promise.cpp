@@ -4,7 +4,6 @@
 
 #include <cctype>
 #include <charconv>
-#include <sstream>
 
 namespace pgcm {
 namespace {
@@ -25,7 +24,7 @@ std::optional<Term> read_term(std::string_view text) {
     return error == std::errc{} && end == text.data() + text.size() ? std::optional(term) : std::nullopt;
 }
 
-std::pair<std::string, std::string> halves(const std::string& text, char separator) {
+std::pair<std::string_view, std::string_view> halves(std::string_view text, char separator) {
     const auto at = text.find(separator);
     if (at == std::string::npos) return {text, {}};
     return {text.substr(0, at), text.substr(at + 1)};
@@ -60,8 +59,9 @@ std::string text_of(const Word& word) {
 
 Word read_word(std::string_view text, const std::vector<NodeName>& nodes) {
     Word word;
-    std::istringstream in{std::string{text}};
-    for (std::string item; in >> item;) {
+    while (!text.empty()) {
+        const auto [item, following] = halves(text, ' ');
+        text = following;
         const auto [key, value] = halves(item, '=');
         const auto [number, rest] = halves(value, ':');
         const auto term = read_term(number);

@@ -170,6 +170,17 @@ asio::awaitable<postgres::Answer<std::string>> NodeProbe::replication_command(st
     co_return told ? tables->front().rows[0][1].value_or("") : std::string{};
 }
 
+// Than the last one that it was seen to stream. A server replays only from pg_wal, where the name of each segment and
+// history file begins with its timeline.
+asio::awaitable<bool> NodeProbe::has_no_later_timeline(BootTime give_up_at) {
+    if (!streamed_) co_return false;
+
+    std::string sql = R"(SELECT CASE WHEN has_function_privilege('pg_ls_waldir()', 'EXECUTE') THEN
+  (SELECT max(left(name, 8) COLLATE "C") FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{8}') END)";
+    const auto tables = co_await ask(std::move(sql), give_up_at);
+    co_return tables && !tables->empty() && tables->back().single() == fmt::format("{:08X}", streamed_->value);
+}
+
 // SQL alone does not tell a standby's timeline while nothing streams; IDENTIFY_SYSTEM does (FACTS.md 25).
 asio::awaitable<void> NodeProbe::find_timeline(Observation& seen, BootTime give_up_at) {
     if (seen.wal_receiver && seen.wal_receiver->timeline) {
@@ -177,6 +188,13 @@ asio::awaitable<void> NodeProbe::find_timeline(Observation& seen, BootTime give_
         co_return;
     }
     if (!known_timeline_ || known_timeline_->received != seen.received || known_timeline_->replayed != seen.replayed) {
+        // A login from every agent to every standby would delay each election.
+        const bool unchanged = co_await has_no_later_timeline(give_up_at);
+        if (unchanged) {
+            known_timeline_ = KnownTimeline{seen.received, seen.replayed, *streamed_};
+            seen.timeline = streamed_;
+            co_return;
+        }
         const auto told = co_await replication_command("IDENTIFY_SYSTEM", give_up_at);
         if (!told || told->empty()) {
             seen.timeline = streamed_;
@@ -331,11 +349,14 @@ asio::awaitable<void> NodeProbe::watch(ScanSchedule scans, std::function<void(bo
     for (;;) {
         kicked_ = false;
         const auto before = latest_;
+        probed_with_ = target_.remark;
         co_await observe(false);
+        is_writing_ = before.written != latest_.written;
         looked_(shows_news(before, latest_));
         co_await listen();
         co_await rest(scans);
         co_await spare_server();
+        co_await space_probes();
     }
 }
 
@@ -350,6 +371,21 @@ asio::awaitable<void> NodeProbe::spare_server() {
     }
 }
 
+// A new agent status is never held back: the other agent reads it from its own server.
+asio::awaitable<void> NodeProbe::space_probes() {
+    const auto next = latest_.asked_at + target_.min_interval;
+    while (latest_.role != Role::primary && probed_with_ == target_.remark && clock_.now() < next) {
+        tick_.expires_after(next - clock_.now());
+        boost::system::error_code ignored;
+        co_await tick_.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+    }
+}
+
+// Heartbeats are most of an idle agent's CPU time, and nobody waits for a primary that writes nothing.
+milliseconds NodeProbe::heartbeat_interval() const {
+    return is_writing_ ? heartbeat_->every : 5 * heartbeat_->every;
+}
+
 // Until the next look is due.
 asio::awaitable<void> NodeProbe::rest(ScanSchedule scans) {
     using namespace asio::experimental::awaitable_operators;
@@ -360,8 +396,8 @@ asio::awaitable<void> NodeProbe::rest(ScanSchedule scans) {
     due_ = next_look;
     for (auto asked_at = latest_.asked_at; !kicked_; asked_at = clock_.now()) {
         // A heartbeat whose answer may still be awaited then would delay the look.
-        const bool beat = beats() && asked_at + heartbeat_->every + latest_.took < next_look;
-        tick_.expires_after((beat ? asked_at + heartbeat_->every : next_look) - clock_.now());
+        const bool beat = beats() && asked_at + heartbeat_interval() + latest_.took < next_look;
+        tick_.expires_after((beat ? asked_at + heartbeat_interval() : next_look) - clock_.now());
         boost::system::error_code ignored;
         if (!session_.connected())
             co_return co_await tick_.async_wait(asio::redirect_error(asio::use_awaitable, ignored));

@@ -18,11 +18,12 @@ struct Target {
     std::string remark{};           // begins each statement, for those who look at pg_stat_activity
     bool local = false;             // the node of this host
     milliseconds agent_expiry = shortest_agent_expiry;
+    milliseconds min_interval{0};  // between two probes of a server that is not the primary
 };
 
 // How closely a primary on another host is watched between the looks.
 struct Heartbeat {
-    milliseconds every;  // after so long without a question the server gets an empty statement
+    milliseconds every;  // after so long without a question a server that writes gets an empty statement
     // For each answer, those to looks included, in the place of the probe's own timeout. A server that has answered
     // late of late gets up to 3 s.
     milliseconds limit;
@@ -76,6 +77,7 @@ class NodeProbe {
     asio::awaitable<void> look(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> take_inventory(postgres::Session& session, BootTime give_up_at);
     void add_inventory(Observation& seen) const;
+    asio::awaitable<bool> has_no_later_timeline(BootTime give_up_at);
     asio::awaitable<void> find_timeline(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> find_history(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> find_hba_rules(Observation& seen, BootTime give_up_at);
@@ -86,7 +88,9 @@ class NodeProbe {
     asio::awaitable<void> rest(ScanSchedule scans);
     asio::awaitable<void> space_notifications();
     asio::awaitable<void> spare_server();
+    asio::awaitable<void> space_probes();
     bool beats() const;
+    milliseconds heartbeat_interval() const;
     milliseconds limit() const;
     void miss(Observation& seen);
     void heard(BootTime asked_at);
@@ -103,6 +107,8 @@ class NodeProbe {
     asio::steady_timer tick_;
     bool kicked_ = false;
     bool listens_ = false;
+    bool is_writing_ = true;   // its WAL grew between the last two probes
+    std::string probed_with_;  // the remark of the last probe
     std::optional<Heartbeat> heartbeat_;
     std::optional<BootTime> unanswered_since_;
     Role known_as_ = Role::unknown;  // in its last answer

@@ -21,6 +21,11 @@ postgres::Conninfo reach(const config::Config& config, const config::Node& node,
     return conninfo;
 }
 
+// During an election every agent probes every node as often as it can. That load grows with the square of the nodes.
+milliseconds min_probe_interval(const config::Config& config) {
+    return std::clamp<milliseconds>((std::ssize(config.nodes) - 3) * 40ms, 0ms, config.policy.scan_period / 4);
+}
+
 std::vector<Target> targets(const config::Config& config, const std::vector<NodeName>& only, Observer::As as) {
     const auto wanted = [&](const NodeName& name) {
         return only.empty() || std::find(only.begin(), only.end(), name) != only.end();
@@ -36,7 +41,8 @@ std::vector<Target> targets(const config::Config& config, const std::vector<Node
     for (const auto& node : config.nodes)
         if (wanted(node.name))
             all.push_back({node.name, reach(config, node, as), false, node.votes ? lock : std::nullopt, remark,
-                           node.name == config.local, expiry});
+                           node.name == config.local, expiry,
+                           node.name == config.local ? 0ms : min_probe_interval(config)});
     for (const auto& witness : config.witnesses)
         if (wanted(witness.name)) all.push_back({witness.name, config.reach(witness), true, lock});
     return all;
