@@ -3,6 +3,7 @@
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
+#include "failover/lease_validity.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
@@ -36,7 +37,7 @@ Facts vote_facts(const DecisionContext& context) {
 
 // When the local server must be fenced unless the lease is renewed.
 BootTime fence_time(const DecisionContext& context) {
-    return *context.view.lease->valid_until - context.policy.fence_margin;
+    return fence_deadline(*context.view.lease, context.policy);
 }
 
 bool fence(DecisionContext& context, Rule rule, std::optional<NodeName> node = {}, Facts facts = {}) {
@@ -183,9 +184,11 @@ void wish(DecisionContext& context, LeaseWishKind kind, std::optional<NodeName> 
 }
 
 bool has_lease(const DecisionContext& context) {
-    const auto& lease = context.view.lease;
-    return lease && lease->valid_until && !lease->slept && higher_term(context) == 0 &&
-           context.view.at < fence_time(context);
+    auto lease = context.view.lease;
+    if (!lease) return false;
+
+    lease->higher_term = higher_term(context);  // the probes may show one before the next renewal does
+    return is_valid(*lease, context.policy, context.view.at);
 }
 
 bool fences(DecisionContext& context) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "failover/failover.hpp"
+#include "failover/lease_validity.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/rules.hpp"
 
@@ -129,9 +130,7 @@ bool Failover::may_promote(BootTime now) {
 }
 
 bool Failover::has_lease(BootTime now) const {
-    if (!lease_) return true;
-    const auto seen = lease_->seen(now);
-    return seen.valid_until && !seen.slept && seen.higher_term == 0 && now < *seen.valid_until - policy_.fence_margin;
+    return !lease_ || is_valid(lease_->seen(now), policy_, now);
 }
 
 }  // namespace pgcm::failover
