@@ -1,6 +1,7 @@
 #include "failover/failover.hpp"
 
 #include "failover/decide.hpp"
+#include "failover/invariants.hpp"
 #include "failover/promises.hpp"
 #include "failover/rules.hpp"
 #include "failover/update_state.hpp"
@@ -169,6 +170,7 @@ Decision Failover::decide_on(View& view, double random) {
     if (was_in_vain && state_.starts_in_vain == 0)
         for (const auto kind : {ActionKind::start, ActionKind::start_as_standby}) settled(kind);
     auto decision = decide(view, state_, policy_);
+    assert_invariants(view, state_, policy_, decision);
     const bool fences = !decision.actions.empty() && is_fence(decision.actions.front());
     // What was seen of the local server from before the last action is no reason to let the lease go, or the guard.
     const auto* local = view.local_node();
