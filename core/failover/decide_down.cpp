@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "failover/crash_recovery.hpp"
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
@@ -120,7 +121,7 @@ bool hands_over(DecisionContext& context) {
     const auto given_up = context.down_since() + policy.failover_after + policy.primary_start_timeout;
     if (view.at >= given_up) return false;
     // An agent that began beside a server that was down does not know how long the others have waited already.
-    const bool restarts = policy.on_crash == OnCrash::restart && !is_unfit(view, state);
+    const bool restarts = restarts_after_crash(view, state, policy) && !is_unfit(view, state);
     if (restarts && local.last_contact && view.at < too_late(context)) return false;
     context.wait(Rule::hand_over_after_crash, given_up, {{"to", next->str()}});
     return true;
@@ -197,7 +198,7 @@ void lets_lease_go(DecisionContext& context) {
 // A former primary is not started as one without the lease; as a standby without an upstream it does no harm.
 void start_under_lease(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    const bool restarts = policy.on_crash == OnCrash::restart && !is_unfit(view, state);
+    const bool restarts = restarts_after_crash(view, state, policy) && !is_unfit(view, state);
     const nanoseconds patience = restarts ? policy.primary_start_timeout : 0ms;
     if (hands_lease_over(context, patience)) return;
     // Where packets are lost, one look at the standby that it gave way to proves nothing.

@@ -30,6 +30,7 @@ struct LocalHost {
     Network network = Network::unknown;
     std::string network_message;
     std::optional<WallTime> resumed;  // `pgcm resume` ended the pause of that moment here, for want of a primary
+    std::optional<Lsn> redo{};        // where crash recovery would begin
     bool operator==(const LocalHost&) const = default;
 };
 

@@ -11,7 +11,7 @@ namespace pgcm {
 
 enum class FailoverMode { automatic, manual };
 enum class Quorum { any, majority };
-enum class OnCrash { restart, failover };
+enum class OnCrash { restart, failover, automatic };
 enum class ConflictKeep { timeline, largest, manual };
 enum class SyncMode { off, automatic, quorum, priority };
 

@@ -256,6 +256,8 @@ asio::awaitable<bool> HostWatch::see_death(std::optional<Timeline> timeline) {
     for (auto looks = patience / pause; looks > 0; --looks) {
         const auto began = clock_.now();
         if (gone_(*latest_.postmaster_pid)) {
+            // The choice between a restart and a failover needs the current pg_control.
+            if (config_.policy.on_crash == OnCrash::automatic) co_return false;
             in_sight_ = false;
             latest_.looked_at = began;
             latest_.process = Process::stopped;

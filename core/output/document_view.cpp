@@ -135,6 +135,7 @@ void fields(JsonFields& f, LocalHost& host) {
     f.identifier("system_identifier", host.system_identifier);
     f.optional("timeline", host.timeline);
     f.optional("checkpoint", host.checkpoint);
+    f.optional("redo", host.redo);
     f.optional("cluster_state", host.cluster_state);
     f.required("rewinding", host.rewinding);
     f.required("disk_stalled", host.disk_stalled);

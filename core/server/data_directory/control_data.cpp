@@ -45,6 +45,7 @@ void take(ControlData& data, std::string_view key, std::string_view value) {
     if (key == "Database system identifier") data.system_identifier = number<std::uint64_t>(value);
     if (key == "Database cluster state") data.cluster_state = std::string{value};
     if (key == "Latest checkpoint location") data.checkpoint = parse_lsn(value);
+    if (key == "Latest checkpoint's REDO location") data.redo = parse_lsn(value);
     if (key == "Latest checkpoint's TimeLineID") data.timeline = timeline(value);
     if (key == "Min recovery ending loc's timeline") data.recovery_timeline = timeline(value);
     if (key == "Backup start location" && value != "0/0") data.copied_from = parse_lsn(value);

@@ -13,6 +13,7 @@ struct ControlData {
     std::optional<std::string> cluster_state;   // "in production", "shut down", "in archive recovery", ...
     std::optional<Timeline> timeline;           // of the latest checkpoint; stays old after a promotion (FACTS.md 25)
     std::optional<Lsn> checkpoint;              // where the latest checkpoint is
+    std::optional<Lsn> redo;                    // where crash recovery would begin
     std::optional<Timeline> recovery_timeline;  // of the minimum recovery ending location, on a standby
     std::optional<Lsn> copied_from;             // a copy that was not replayed to its end yet: where that begins
     std::optional<std::uint64_t> wal_segment_bytes, wal_block_bytes;

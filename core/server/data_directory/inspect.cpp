@@ -81,6 +81,7 @@ LocalHost look(const ServerFiles& place, std::optional<ControlData>& control) {
         host.system_identifier = data->system_identifier;
         host.timeline = data->timeline;
         host.checkpoint = data->checkpoint;
+        host.redo = data->redo;
         host.cluster_state = data->cluster_state;
         control = *data;
     } else {
