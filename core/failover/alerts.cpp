@@ -192,6 +192,7 @@ class Assessment {
         if (node.commit_wait.value_or(0ms) > policy_.sync_degrade_after)
             tell(AlertCode::commits_wait, Severity::critical, {{"wait_ms", node.commit_wait->count()}});
         if (policy_.sync_mode == SyncMode::off || view_.nodes.size() < 2) return;
+        if (std::ranges::none_of(policy_.nodes, &NodePolicy::synchronous)) return;  // an asynchronous cluster
         const auto able = std::ranges::count_if(view_.nodes, [&](const Observation& other) {
             return !names.empty() && may_be_waited_for(other.node, node.node, policy_) &&
                    can_be_synchronous(other, node, policy_);
