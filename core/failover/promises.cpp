@@ -174,7 +174,7 @@ std::int64_t lost_to_promises(const Observation& local, const View& view, const 
 }
 
 Term highest_term(const View& view, const State& state, const Policy& policy) {
-    auto highest = std::max(bound_by(state), state.asked);
+    auto highest = std::max({bound_by(state), state.asked, policy.members.term});
     for (const auto* voter : view.voters())
         highest = std::max({highest, voter->vote ? voter->vote->term : 0, voter->mark ? voter->mark->term : 0});
     if (!state.by_promises) return highest;
