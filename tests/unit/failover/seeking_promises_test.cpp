@@ -1,0 +1,203 @@
+// PROTOCOL.md, "Failover by promises": the term that a candidate asks for, and what it needs for its promotion.
+#include "strict_cluster.hpp"
+
+namespace pgcm::failover::seeking_promises_test {
+
+struct AsksForTerm6 : StrictCluster {
+    AsksForTerm6() { ask(6); }
+
+    void receive_promise_of_c() { says("c", "promises above=5 promise=6:b wal=5:0/5000"); }
+};
+
+using TheCandidatesTerm = AsksForTerm6;
+
+TEST_F(TheCandidatesTerm, IsNewForEachLostPrimary) {
+    receive_promise_of_c();
+    EXPECT_FALSE(decide().promises);
+
+    pass(1min);
+    state.no_primary_since = view.at;
+    EXPECT_EQ(decide().promises, promise(7, "b"));
+}
+
+TEST_F(TheCandidatesTerm, IsNotUsedForASecondPromotion) {
+    state.promotes = Promoted{Timeline{2}, 6, 76};
+    EXPECT_FALSE(decide().promises);
+
+    b().timeline = Timeline{3};
+    EXPECT_EQ(decide().promises, promise(7, "b"));
+}
+
+TEST_F(TheCandidatesTerm, ExceedsTheVotesOfOtherAgents) {
+    c().vote->term = 6;
+    c().vote->holder = called("b");
+    EXPECT_FALSE(decide().promises);
+
+    c().vote->holder = called("a");
+    EXPECT_EQ(decide().promises, promise(7, "b"));
+}
+
+TEST_F(TheCandidatesTerm, ExceedsEveryPromotionMarker) {
+    policy.nodes[2].nofailover = true;
+    c().mark->term = 6;
+    EXPECT_EQ(decide().promises, promise(7, "b"));
+}
+
+TEST_F(TheCandidatesTerm, ExceedsWhatBindsAnotherNode) {
+    says("c", "promises misses_primary above=6");
+    EXPECT_EQ(decide().promises, promise(7, "b"));
+}
+
+TEST_F(TheCandidatesTerm, ExceedsPromisesToOtherCandidates) {
+    says("c", "promises misses_primary above=5 promise=6:a");
+    EXPECT_EQ(decide().promises, promise(7, "b"));
+}
+
+TEST_F(TheCandidatesTerm, StandsOnceEnoughNodesHavePromisedIt) {
+    receive_promise_of_c();
+    says("a", "promises above=8");
+    EXPECT_FALSE(decide().promises);
+    EXPECT_EQ(decide().wish.promised, 6U);
+}
+
+TEST_F(TheCandidatesTerm, IsNotReservedByItsOwnPromiseAlone) {
+    policy.nodes.pop_back();
+    view.nodes.pop_back();
+    b().vote->holder = called("a");
+    b().vote->term = 6;
+    EXPECT_EQ(decide().promises, promise(7, "b"));
+}
+
+TEST_F(TheCandidatesTerm, IgnoresAgentStatusWhereTheLeaseAloneDecides) {
+    says("c", "promises above=9");
+    EXPECT_EQ(highest_term(view, state, policy), 9U);
+
+    state.by_promises = false;
+    EXPECT_EQ(highest_term(view, state, policy), 6U);
+}
+
+TEST_F(TheCandidatesTerm, IsReleasedWhenAPrimaryIsBackAndNoPromotionIsPending) {
+    EXPECT_EQ(status().free, 0U);
+
+    make_primary(a(), later_mark);
+    EXPECT_EQ(status().free, 6U);
+
+    state.promotes = Promoted{Timeline{2}, 6, *view.host->postmaster_pid};
+    EXPECT_EQ(status().free, 0U);
+}
+
+TEST_F(TheCandidatesTerm, IsNotTakenAsPromisedBecauseOfLocksOfAnotherTerm) {
+    view.lease->locked_since = start;
+    view.lease->term = 5;
+    EXPECT_EQ(decide().wish.promised, 0U);
+
+    view.lease->term = 6;
+    EXPECT_EQ(decide().wish.promised, 6U);
+}
+
+TEST_F(TheCandidatesTerm, IsAbandonedAfterAHigherPromiseToAnotherNode) {
+    receive_promise_of_c();
+    state.promise = promise(5, "a");
+    EXPECT_FALSE(decide().promises);
+
+    state.promise = promise(7, "a");
+    detach_for_promise();
+    EXPECT_EQ(decide().promises, promise(8, "b"));
+    EXPECT_NE(status().promise, promise(8, "b")) << "the new term is not on disk yet";
+}
+
+TEST_F(TheCandidatesTerm, CountsItsOwnPromiseOnce) {
+    says("b", "promises promise=6:b wal=5:0/5000");
+    EXPECT_EQ(promised_to_us(6, Progress{5, wal_end}, view, policy), 1);
+}
+
+struct AnElectedCandidate : AsksForTerm6 {
+    AnElectedCandidate() {
+        receive_promise_of_c();
+        hold_lease(6);
+    }
+};
+
+TEST_F(AnElectedCandidate, TakesTheLocksWithoutDelay) {
+    view.lease = LeaseSeen{};
+    EXPECT_EQ(decide().wish.kind, LeaseWishKind::seek);
+    EXPECT_TRUE(decide().wish.soon);
+}
+
+TEST_F(AnElectedCandidate, AnnouncesTheTermOfItsPromotion) {
+    EXPECT_TRUE(plans(ActionKind::promote));
+    EXPECT_EQ(status().promotes, 6U);
+}
+
+TEST_F(AnElectedCandidate, IsNotPromotedBeforeItsCommitsWouldWaitForStandbys) {
+    b().synchronous_standby_names = "";
+    EXPECT_TRUE(plans(ActionKind::set_sync_names));
+    EXPECT_FALSE(plans(ActionKind::promote));
+}
+
+TEST_F(AnElectedCandidate, IsPromotedInManualModeOnlyByASwitchover) {
+    policy.mode = FailoverMode::manual;
+    EXPECT_FALSE(plans(ActionKind::promote));
+    EXPECT_TRUE(says_rule(Rule::manual_mode));
+
+    hand_over_to(b());
+    EXPECT_TRUE(plans(ActionKind::promote));
+}
+
+TEST_F(AnElectedCandidate, CompletesASwitchoverDespitePacketLoss) {
+    a().lossy = c().lossy = 9;
+    c().last_contact = start;
+    request_switchover_to(b());
+    EXPECT_FALSE(plans(ActionKind::promote));
+
+    hand_over_to(b());
+    EXPECT_TRUE(plans(ActionKind::promote));
+}
+
+TEST_F(AnElectedCandidate, KeepsAskingDuringItsPromotionWhileItKnowsItsWal) {
+    state.operation = name_of(ActionKind::promote);
+    EXPECT_TRUE(status().misses);
+    EXPECT_EQ(status().promise, promise(6, "b"));
+    EXPECT_EQ(status().reached, (Progress{5, wal_end}));
+
+    lose(b(), Reach::refused);
+    EXPECT_FALSE(status().promise);
+}
+
+struct AStandbyWithoutAnAgent : AsksForTerm6 {
+    AStandbyWithoutAnAgent() {
+        b().rules.clear();
+        c().sessions.emplace();
+        stream(c(), "b");
+    }
+
+    bool counts_as_promise() const { return promised_to_us(6, Progress{5, wal_end}, view, policy) == 2; }
+};
+
+TEST_F(AStandbyWithoutAnAgent, CountsOnceItStreamsFromTheCandidate) {
+    EXPECT_TRUE(counts_as_promise());
+
+    stream(c(), "a");
+    EXPECT_FALSE(counts_as_promise());
+    EXPECT_TRUE(plans(ActionKind::adopt));
+    EXPECT_TRUE(says_rule(Rule::agent_missing));
+}
+
+TEST_F(AStandbyWithoutAnAgent, DoesNotCountIfAnAgentMayRunThere) {
+    c().sessions->push_back(agent_session(called("c")));
+    EXPECT_FALSE(counts_as_promise());
+
+    c().sessions.reset();
+    EXPECT_FALSE(counts_as_promise());
+}
+
+TEST_F(AStandbyWithoutAnAgent, DoesNotCountIfItMayHaveMoreWal) {
+    c().received = Lsn{wal_end.value + 1};
+    EXPECT_FALSE(counts_as_promise());
+
+    c().received = wal_end;
+    c().replays_own_wal = true;
+    EXPECT_FALSE(counts_as_promise());
+}
+
+}  // namespace pgcm::failover::seeking_promises_test

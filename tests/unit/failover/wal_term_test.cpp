@@ -1,0 +1,139 @@
+// PROTOCOL.md, "Failover by promises", 3 to 5: how a node knows which promotion its WAL belongs to.
+#include "strict_cluster.hpp"
+
+namespace pgcm::failover::wal_term_test {
+
+struct TheTermOfWal : StrictCluster {
+    // Another promotion that also began timeline 2.
+    const PromotionMark rival_mark{"rival", Timeline{2}, 7};
+
+    std::optional<Term> wal_term() {
+        const auto progress = progress_of(b(), state);
+        return progress ? std::optional(progress->term) : std::nullopt;
+    }
+};
+
+TEST_F(TheTermOfWal, ComesFromTheMarkerOfItsTimeline) {
+    state.follows.reset();
+    EXPECT_EQ(wal_term(), 5U);
+
+    b().mark = earlier_mark;
+    EXPECT_FALSE(wal_term());
+}
+
+TEST_F(TheTermOfWal, ComesFromTheFollowedPrimaryUntilTheMarkerIsReplayed) {
+    b().mark = earlier_mark;
+    EXPECT_EQ(wal_term(), 5U);
+
+    b().timeline = Timeline{3};
+    EXPECT_FALSE(wal_term());
+}
+
+TEST_F(TheTermOfWal, ComesFromAnAnnouncedPromotionOnlyOnALaterTimeline) {
+    b().mark = state.follows = earlier_mark;
+    state.promotes = Promoted{Timeline{2}, 7};
+    EXPECT_FALSE(wal_term());
+
+    b().timeline = Timeline{3};
+    EXPECT_EQ(wal_term(), 7U);
+}
+
+TEST_F(TheTermOfWal, IsWrittenAsAMarkerOnlyByASolePrimary) {
+    make_primary(b());
+    b().mark.reset();
+    hold_lease(6);
+    EXPECT_TRUE(plans(ActionKind::mark));
+
+    make_primary(a());
+    EXPECT_FALSE(plans(ActionKind::mark));
+}
+
+using WalFromAPrimary = TheTermOfWal;
+
+TEST_F(WalFromAPrimary, OnANewTimelineReplacesAnAnnouncedPromotion) {
+    state.promotes = Promoted{Timeline{2}, 6};
+    make_primary(c(), later_mark);
+    EXPECT_EQ(update().follows, later_mark);
+    EXPECT_FALSE(state.promotes);
+}
+
+TEST_F(WalFromAPrimary, HasNoTermBeforeThePrimaryHasWrittenItsMarker) {
+    state.promotes = Promoted{Timeline{2}, 7};
+    make_primary(c());
+    c().timeline = Timeline{3};
+    EXPECT_TRUE(update().promotes);
+}
+
+TEST_F(WalFromAPrimary, IsRecordedOnlyByStandbys) {
+    make_primary(b());
+    make_primary(c(), later_mark);
+    EXPECT_EQ(update().follows, the_mark);
+}
+
+TEST_F(WalFromAPrimary, IsRecognizedByItsMarker) {
+    state.follows.reset();
+    make_primary(a());
+    EXPECT_EQ(update().follows, the_mark);
+}
+
+TEST_F(WalFromAPrimary, IsRecognizedByTheStreamButNotByTheTimelineNumber) {
+    b().mark = state.follows = earlier_mark;
+    make_primary(a());
+    EXPECT_EQ(update().follows, earlier_mark);
+
+    stream(b(), "a");
+    EXPECT_EQ(update().follows, the_mark);
+
+    b().wal_receiver.reset();
+    EXPECT_EQ(update().follows, the_mark) << "the WAL outlasts the stream";
+}
+
+TEST_F(WalFromAPrimary, LosesItsTermWhenAnotherPromotionReusesTheTimelineNumber) {
+    b().mark = earlier_mark;
+    make_primary(c(), rival_mark);
+    update();
+    EXPECT_FALSE(wal_term());
+}
+
+struct WalFromACandidate : TheTermOfWal {
+    WalFromACandidate() { promise_term_7_to_c(); }
+};
+
+TEST_F(WalFromACandidate, TakesItsTermOnceItStreamsOnTheSameTimeline) {
+    b().timeline = c().timeline = Timeline{4};
+    says("c", "promises promise=7:c wal=6:0/5000");
+    update();
+    EXPECT_FALSE(wal_term());
+
+    b().timeline = Timeline{3};
+    stream(b(), "c");
+    update();
+    EXPECT_FALSE(wal_term());
+
+    b().timeline = Timeline{4};
+    update();
+    EXPECT_EQ(wal_term(), 6U);
+}
+
+TEST_F(WalFromACandidate, DoesNotReplaceAKnownPromotion) {
+    stream(b(), "c");
+    EXPECT_EQ(update().follows, the_mark);
+    EXPECT_FALSE(state.promotes) << "c has announced no promotion";
+}
+
+TEST_F(WalFromACandidate, IsExpectedOnlyByAStandbyThatPointsAtIt) {
+    says("c", "promises promotes=7 promise=7:c wal=5:0/5000");
+    EXPECT_FALSE(update().promotes);
+
+    stream(b(), "c");
+    EXPECT_EQ(update().promotes, (Promoted{Timeline{2}, 7}));
+}
+
+TEST_F(WalFromACandidate, IsNotExpectedOnTopOfWalOfAnUnknownTerm) {
+    says("c", "promises promotes=7 promise=7:c wal=5:0/5000");
+    b().timeline = Timeline{3};
+    stream(b(), "c");
+    EXPECT_FALSE(update().promotes);
+}
+
+}  // namespace pgcm::failover::wal_term_test
