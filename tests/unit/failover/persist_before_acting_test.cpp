@@ -1,0 +1,166 @@
+// What binds a node is on disk before the node acts on it (PROTOCOL.md, "Failover by promises").
+#include "stepped_agent.hpp"
+
+namespace pgcm::failover::persist_before_acting_test {
+namespace {
+
+// It has just decided to promise term 6 to c.
+struct Promiser : PromisingAgent {
+    const Promise given{6, called("c")};
+    Promiser() {
+        c_reports("misses_primary above=6 promise=6:c wal=5:0/5000");
+        turn();
+    }
+};
+
+// c was promoted with term 6, at that position.
+void promote_c(SteppedAgent& agent, Lsn at) {
+    agent.c().role = Role::primary;
+    agent.c().timeline = Timeline{2};
+    agent.c().mark = PromotionMark{"c", Timeline{2}, 6};
+    agent.c().history = {{Timeline{1}, at}};
+    agent.show_votes_for("c", 6);
+}
+
+TEST(PersistFirst, a_promise_is_neither_published_nor_followed_before_it_is_on_disk) {
+    Promiser agent;
+    EXPECT_EQ(agent.last.state.value().promise, agent.given);
+    EXPECT_EQ(agent.state().promised_at, agent.now);
+    EXPECT_EQ(agent.turn().actions.at(0).kind, ActionKind::follow);
+    EXPECT_FALSE(agent.last.begin);
+    EXPECT_FALSE(agent.status().promise);
+
+    agent.learn(StateWritten{});
+    EXPECT_TRUE(agent.begins(ActionKind::follow));
+    EXPECT_EQ(agent.status().promise, agent.given);
+    EXPECT_TRUE(agent.last.look_now) << "the probes carry the promise to the candidate";
+    EXPECT_FALSE(agent.state().promotes);
+}
+
+TEST(PersistFirst, a_failed_write_allows_nothing_and_is_repeated_at_the_next_scan) {
+    Promiser agent;
+    EXPECT_FALSE(agent.learn(StateWritten{false}).state) << "a full disk must not cause a busy loop";
+    agent.turn();
+    EXPECT_FALSE(agent.last.begin);
+    EXPECT_FALSE(agent.status().promise);
+    EXPECT_EQ(agent.last.state.value().promise, agent.given);
+}
+
+TEST(PersistFirst, a_stopped_standby_starts_without_waiting_for_the_write) {
+    Promiser agent;
+    agent.be_down();
+    agent.turn();
+    EXPECT_TRUE(agent.begins(ActionKind::start));
+}
+
+TEST(PersistFirst, a_rejoin_waits_until_the_term_of_the_new_primary_is_on_disk) {
+    PromisingAgent agent;
+    agent.local().upstream.reset();
+    agent.b().reach = Reach::accepting;
+    agent.b().role = Role::standby;
+    promote_c(agent, Lsn{0x4000});
+    agent.turn();
+    EXPECT_EQ(agent.last.state.value().follows, agent.c().mark);
+
+    agent.now += ripening(agent.failover.policy().lease_ttl);
+    EXPECT_EQ(agent.turn().actions.at(0).kind, ActionKind::rejoin);
+    EXPECT_FALSE(agent.last.begin);
+    agent.learn(StateWritten{});
+    EXPECT_TRUE(agent.begins(ActionKind::rejoin));
+}
+
+TEST(PersistFirst, a_cluster_without_promises_does_not_wait_for_the_disk) {
+    SteppedAgent agent(Quorum::any);
+    agent.be_standby();
+    promote_c(agent, Lsn{0x5000});
+    agent.turn();
+    EXPECT_TRUE(agent.last.state);
+    EXPECT_TRUE(agent.begins(ActionKind::follow));
+    EXPECT_FALSE(agent.learn(StateWritten{}).turn);
+}
+
+TEST(PersistFirst, a_write_that_binds_nothing_causes_no_decision) {
+    PromisingAgent agent;
+    agent.local().pause.emplace();
+    agent.turn();
+    ASSERT_TRUE(agent.last.state);
+    EXPECT_FALSE(agent.learn(StateWritten{}).turn);
+}
+
+TEST(PersistFirst, a_promotion_waits_until_its_term_is_on_disk) {
+    PromisingAgent agent;
+    agent.get_promise();
+    agent.vote();
+    agent.learn(StateWritten{false});
+    EXPECT_EQ(agent.turn().actions.at(0).kind, ActionKind::promote);
+    EXPECT_FALSE(agent.last.begin);
+    EXPECT_EQ(agent.last.state.value().promotes, (Promoted{Timeline{1}, 6, 77}));
+    EXPECT_EQ(agent.last.state->follows, agent.local().mark);
+
+    agent.learn(StateWritten{});
+    EXPECT_TRUE(agent.begins(ActionKind::promote));
+    EXPECT_TRUE(agent.last.turn.value().state.promises_kept);
+    EXPECT_TRUE(agent.last.look_now) << "the probes announce the promotion";
+}
+
+TEST(PersistFirst, a_promotion_records_the_term_of_the_timeline_that_it_leaves) {
+    PromisingAgent agent;
+    agent.local().timeline = Timeline{2};
+    agent.local().mark = PromotionMark{"later", Timeline{2}, 7};
+    agent.begin_promotion();
+    EXPECT_EQ(agent.state().follows.value().timeline, Timeline{2});
+    EXPECT_EQ(agent.state().follows->term, 7U);
+}
+
+TEST(PendingPromotion, binds_after_it_succeeded) {
+    PromisingAgent agent;
+    agent.learn(ActionEnded{agent.begin_promotion()});
+    EXPECT_FALSE(agent.state().promotes.value().only_planned);
+}
+
+TEST(PendingPromotion, is_not_changed_by_other_actions) {
+    for (const auto code : {ErrorCode::timeout, ErrorCode::refused}) {
+        const bool never_requested = code == ErrorCode::refused;
+        PromisingAgent agent;
+        const auto promotion = agent.begin_promotion();
+        ASSERT_TRUE(agent.failover.may_promote(agent.now));
+        agent.fail(promotion, code);
+
+        agent.local().wal_retrieve_retry_interval = "5s";
+        agent.fail(agent.begin(ActionKind::set_retry_interval), ErrorCode::refused);
+        EXPECT_EQ(agent.state().promotes.value().only_planned, never_requested);
+    }
+}
+
+TEST(PendingPromotion, outlives_the_agent_only_if_it_is_of_the_local_server) {
+    auto kept = PromisingAgent::persisted();
+    kept.promotes = Promoted{Timeline{1}, 6, 77};
+    EXPECT_EQ(PromisingAgent(kept).state().promotes, kept.promotes);
+    kept.promotes->postmaster_pid = 0;
+    EXPECT_FALSE(PromisingAgent(kept).state().promotes) << "the candidate may have used another term since";
+}
+
+TEST(PublishedStatus, of_a_new_agent_does_not_turn_promises_off) {
+    EXPECT_TRUE(PromisingAgent().status().can_promise);
+    EXPECT_TRUE(PromisingAgent(State{}).status().unsure);
+    EXPECT_EQ(SteppedAgent(Quorum::any).status(), Word{});
+}
+
+TEST(PublishedStatus, is_sent_at_once_only_if_an_election_waits_for_it) {
+    PromisingAgent agent;
+    agent.local().wal_receiver = WalReceiver{"streaming", {}, {}, {}, {}, 0ms};
+    ASSERT_FALSE(agent.turn().says.misses);
+
+    agent.local().wal_receiver.reset();
+    agent.turn();
+    EXPECT_TRUE(agent.status().misses);
+    EXPECT_TRUE(agent.last.look_now);
+
+    agent.view.host->disk_error = "no space left";
+    agent.turn();
+    EXPECT_EQ(agent.status().sick, Sickness::disk_unwritable);
+    EXPECT_FALSE(agent.last.look_now);
+}
+
+}  // namespace
+}  // namespace pgcm::failover::persist_before_acting_test
