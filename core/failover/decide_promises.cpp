@@ -238,8 +238,10 @@ void say_word(DecisionContext& context) {
     if (!word.promises) return;
     // What it is worth is told once the stream has ended.
     word.above = std::max(state.asked, bound_by_wal(state));
-    // For the next primary that is lost it asks for another term.
-    if (!serving.empty() && !may_be_promoted_yet(context)) word.free = state.asked;
+    // For the next primary that is lost it asks for another term. One that it was promoted with stays promised: else a
+    // node could return to the primary before it.
+    const bool is_unused = bound_by(state) < state.asked;
+    if (!serving.empty() && is_unused && !may_be_promoted_yet(context)) word.free = state.asked;
     const auto reached = progress_of(local, state);
     const bool is_promoted = state.operation == name_of(ActionKind::promote);
     // Others would ask in the place of a candidate that falls silent.

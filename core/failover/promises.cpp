@@ -82,6 +82,12 @@ bool elects_by_promises(const State& before, const View& view, const Policy& pol
     return before.by_promises || ((all || told) && knows);
 }
 
+void record_promise(State& state, const Promise& promise) {
+    // Only the last promise is stored. Releasing it would also release an earlier one, which its candidate may use.
+    state.promise_is_final = state.promise && state.promise->term > bound_by_wal(state);
+    state.promise = promise;
+}
+
 bool is_free(const Promise& promise, const View& view, const Policy& policy) {
     const auto word = word_of(promise.to, view, policy);
     return word && word->free >= promise.term;
@@ -139,7 +145,8 @@ void note_candidate(State& state, const View& view, const Policy& policy) {
     const auto word = word_of(candidate->name, view, policy);
     const auto* there = view.find(candidate->name);
     // It may have followed another primary before, and has WAL of a new timeline now.
-    if (receives && word && word->reached && there->timeline == local->timeline && !progress_of(*local, state))
+    if (receives && word && word->reached && local->timeline && there->timeline == local->timeline &&
+        !progress_of(*local, state))
         state.follows = PromotionMark{{}, *local->timeline, word->reached->term};
     if (!points_at(*local, *candidate) || !progress_of(*local, state)) return;
     // Once: it may still say so when the WAL of the new timeline is here.

@@ -16,6 +16,8 @@ std::optional<Word> word_of(const NodeName& node, const View& view, const Policy
 // Whether the cluster elects by promises from now on: all agents were seen to know them, by this agent or by another.
 bool elects_by_promises(const State& before, const View& view, const Policy& policy);
 
+// The node gives this promise to another one, in the place of its last.
+void record_promise(State& state, const Promise& promise);
 // The candidate says that it will never lead with the term that it was promised.
 bool is_free(const Promise& promise, const View& view, const Policy& policy);
 

@@ -148,7 +148,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     if (serving.size() == 1) learn_from_primary(state, *serving.front(), view.at);
     if (const auto* local = view.local_node(); local != nullptr && serving.size() == 1)
         note_upstream(state, *local, *serving.front(), policy);
-    if (state.promise && is_free(*state.promise, view, policy)) state.promise.reset();
+    if (state.promise && !state.promise_is_final && is_free(*state.promise, view, policy)) state.promise.reset();
     note_candidate(state, view, policy);
     state.by_promises = elects_by_promises(state, view, policy);
     if (!serving.empty()) state.vetoed.reset();
@@ -188,6 +188,7 @@ State durable_part(const State& state) {
     kept.locked_out = state.locked_out;
     kept.by_promises = state.by_promises;
     kept.promise = state.promise;
+    kept.promise_is_final = state.promise_is_final;
     kept.asked = state.asked;
     kept.follows = state.follows;
     kept.promotes = state.promotes;

@@ -102,6 +102,8 @@ struct State {
     std::optional<BootTime> hands_over_since;
 
     std::optional<std::string> operation;  // the long operation that runs on this node, by name
+
+    bool promise_is_final = false;  // durable: `promise` replaced one that still bound the node, and is never released
     bool operator==(const State&) const = default;
 };
 

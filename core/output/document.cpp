@@ -195,6 +195,7 @@ void fields(JsonFields& f, State& state) {
     f.rare("locked_out", state.locked_out);
     f.optional("by_promises", state.by_promises);
     f.optional("promise", state.promise);
+    f.rare("promise_is_final", state.promise_is_final);
     f.optional("asked", state.asked);
     f.optional("follows", state.follows);
     f.optional("promotes", state.promotes);

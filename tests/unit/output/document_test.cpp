@@ -30,7 +30,7 @@ using Json = nlohmann::ordered_json;
     [[maybe_unused]] const auto& [i1, i2, i3, i4, i5] = Inventory{};
     [[maybe_unused]] const auto& [s1, s2, s3, s4, s5, s6, s7, s8, s9, s10, s11, s12, s13, s14, s15, s16, s17, s18, s19,
                                   s20, s21, s22, s23, s24, s25, s26, s27, s28, s29, s30, s31, s32, s33, s34, s35, s36,
-                                  s37, s38, s39, s40, s41, s42, s43, s44, s45, s46] = State{};
+                                  s37, s38, s39, s40, s41, s42, s43, s44, s45, s46, s47] = State{};
     [[maybe_unused]] const auto& [p1, p2, p3, p4, p5, p6, p7, p8, p9, p10, p11, p12, p13, p14, p15, p16, p17, p18, p19,
                                   p20, p21, p22, p23, p24, p25, p26, p27, p28, p29] = Policy{};
     [[maybe_unused]] const auto& [n1, n2, n3, n4, n5, n6, n7, n8, n9] = NodePolicy{};
