@@ -143,6 +143,7 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
     auto actions = to_begin(turn.view, turn.decision);
     if (!actions.empty() && is_ready_for(actions.front(), turn.view)) {
         waiting_.assign(actions.begin() + 1, actions.end());
+        std::erase_if(waiting_, [&](const Action& next) { return !is_ready_for(next, turn.view); });
         if (actions.front().kind == ActionKind::give_way) state_.gave_way = turn.view.taken_at;
         begin(std::move(actions.front()), now, out);
     }
@@ -198,7 +199,7 @@ void Failover::promise(const Decision& decision, BootTime now) {
         state_.asked = promised->term;
         state_.asked_at = now;
     } else {
-        state_.promise = promised;
+        record_promise(state_, *promised);
         state_.promised_at = now;
     }
 }

@@ -112,6 +112,24 @@ TEST(PersistFirst, a_promotion_records_the_term_of_the_timeline_that_it_leaves) 
     EXPECT_EQ(agent.state().follows->term, 7U);
 }
 
+TEST(PersistFirst, a_promotion_behind_another_action_waits_for_the_disk_too) {
+    PromisingAgent agent;
+    agent.get_promise();
+    agent.local().wal_retrieve_retry_interval = "5s";
+    agent.vote();
+    ASSERT_EQ(agent.state().operation, "set_retry_interval");
+    agent.learn(ActionEnded{{ActionKind::set_retry_interval, called("a"), "100ms"}});
+    EXPECT_FALSE(agent.begins(ActionKind::promote));
+}
+
+TEST(PersistFirst, a_follow_behind_another_action_waits_for_the_disk_too) {
+    PromisingAgent agent;
+    promote_c(agent, Lsn{0x5000});
+    agent.local().synchronous_standby_names = "";
+    agent.learn(ActionEnded{agent.begin(ActionKind::set_sync_names)});
+    EXPECT_FALSE(agent.begins(ActionKind::follow));
+}
+
 TEST(PendingPromotion, binds_after_it_succeeded) {
     PromisingAgent agent;
     agent.learn(ActionEnded{agent.begin_promotion()});
