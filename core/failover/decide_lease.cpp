@@ -354,7 +354,7 @@ bool can_spare_vote(DecisionContext& context) {
     const auto count_from = others_count_from(view, state, policy);
     const auto others = std::ranges::upper_bound(count_from, view.at) - count_from.begin();
     // Standbys are stopped one after the other, from when a vote can be spared.
-    auto from = state.not_following_since.value_or(view.at);
+    auto from = state.not_following_since.value_or(BootTime{});
     if (std::ssize(count_from) >= context.needed())
         from = std::max(from, count_from[static_cast<std::size_t>(context.needed() - 1)]);
     const auto until = from + place_of(local.node, policy) * (policy.scan_period + policy.probe_timeout);

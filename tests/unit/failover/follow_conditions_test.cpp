@@ -112,6 +112,13 @@ TEST(MisnamedStandby, waits_until_its_vote_can_be_spared_only_if_it_needs_a_rest
     EXPECT_TRUE(cluster.gives(Rule::vote_needed));
 }
 
+TEST(MisnamedStandby, is_restarted_once_its_vote_can_be_spared) {
+    Misnamed cluster;
+    cluster.b().server_version = 120020;
+    cluster.scan();
+    EXPECT_TRUE(cluster.repoints_after(1h));
+}
+
 TEST(MisnamedStandby, is_not_inferred_from_a_backup_or_another_node) {
     Misnamed cluster;
     cluster.a().replicas->front().state = "backup";
