@@ -25,6 +25,13 @@ TEST_F(Readiness, MissingAgent) {
     EXPECT_EQ(alerts(), "");
 }
 
+TEST_F(Readiness, AnAsynchronousClusterLacksNoSynchronousStandby) {
+    policy.sync_mode = SyncMode::automatic;
+    EXPECT_EQ(std::ranges::count(assess(view, policy), AlertCode::sync_degraded, &Alert::code), 1);
+    for (auto& node : policy.nodes) node.synchronous = false;
+    EXPECT_EQ(std::ranges::count(assess(view, policy), AlertCode::sync_degraded, &Alert::code), 0);
+}
+
 TEST_F(Readiness, NoAgentAtAll) {
     for (auto& node : view.nodes) node.sessions->clear();
     EXPECT_EQ(alerts(), "");
