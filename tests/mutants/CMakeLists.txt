@@ -20,7 +20,7 @@ foreach(rule ${rules})
         DEPENDS ${rule} ${CMAKE_CURRENT_SOURCE_DIR}/mutable_source.py)
     list(APPEND copies ${copy})
 endforeach()
-set_source_files_properties(${copies} PROPERTIES COMPILE_OPTIONS -w)
+set_source_files_properties(${copies} PROPERTIES COMPILE_OPTIONS -w COMPILE_DEFINITIONS _GLIBCXX_ASSERTIONS)
 
 file(GLOB http_tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/unit/http/*.cpp)
 list(FILTER http_tests EXCLUDE REGEX "(server|listener)_test\\.cpp$")  # a server that is wrong makes its clients wait

@@ -6,7 +6,7 @@
 //
 // unproven.txt lists the mutants that no test notices yet. They are not tried again, unless a WORD names their file. A
 // file may not get more of them: one that is new needs a test, or stands for one that is listed and was renamed.
-// PGCM_REWRITE=1 writes the list anew.
+// PGCM_REWRITE=1 writes the list anew. The list cannot exempt a mutant in a file that implements PROTOCOL.md.
 //
 // The files in equivalent/ list the mutants that cannot change any result, each group under a comment with the reason.
 #include <gtest/gtest.h>
@@ -149,6 +149,12 @@ std::set<std::string> lines_in(const std::string& path) {
     return lines;
 }
 
+// Reporting and logical replication are not part of the protocol.
+bool is_protocol_rule(const std::string& mutant) {
+    return !mutant.starts_with("http/") && !mutant.starts_with("failover/alerts.") &&
+           !mutant.starts_with("failover/logical_slots.");
+}
+
 std::set<std::string> equivalent_mutants() {
     std::set<std::string> lines;
     for (const auto& entry : std::filesystem::directory_iterator(folder + "equivalent"))
@@ -237,6 +243,7 @@ int run(std::vector<std::string> words) {
     auto* fates = shared<Fate>(static_cast<std::size_t>(count));
     const auto lines = lines_of_mutants();
     auto unmatched = lines_in(list_file);
+    std::erase_if(unmatched, is_protocol_rule);
     const auto equivalent = equivalent_mutants();
     std::vector<int> mutants;
     std::map<const File*, int> firsts;
