@@ -33,10 +33,10 @@ set_source_files_properties(${page_files} PROPERTIES GENERATED TRUE)
 
 # With optimisation, unlike in their own programs: here they run thousands of times.
 set(tests ${PROJECT_SOURCE_DIR}/tests)
-file(GLOB rule_tests CONFIGURE_DEPENDS ${tests}/unit/failover/*.cpp ${tests}/unit/model/*.cpp ${tests}/stories/*.cpp)
+file(GLOB rule_tests CONFIGURE_DEPENDS ${tests}/unit/model/*.cpp ${tests}/stories/*.cpp)
 
 add_executable(mutants EXCLUDE_FROM_ALL mutants_test.cpp ${rule_tests} ${http_tests} worlds_test.cpp
-    ${copies} ${unchanged} ${page_files})
+    ${copies} ${unchanged} ${page_files} $<TARGET_OBJECTS:unit_failover>) # these are short, and slow to compile
 target_compile_options(mutants PRIVATE -O1)
 # A false alarm of GCC 12 in std::string, at -O1 only.
 set_source_files_properties(${tests}/unit/model/node_name_test.cpp PROPERTIES COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)
