@@ -30,6 +30,11 @@ const Node* Config::find(const NodeName& name) const {
     return nullptr;
 }
 
+int Config::synchronous_nodes() const {
+    return static_cast<int>(
+        std::ranges::count_if(nodes, [](const Node& node) { return !node.is_copy() && node.synchronous; }));
+}
+
 int Config::leaders() const {
     return static_cast<int>(
         std::count_if(nodes.begin(), nodes.end(), [](const Node& node) { return !node.is_copy(); }));

@@ -1,5 +1,6 @@
 #pragma once
 // The configuration file, checked and complete: whoever holds a Config need not check it again.
+#include <map>
 
 #include "model/settings.hpp"
 #include "os/host.hpp"
@@ -68,6 +69,27 @@ struct Hooks {
 
 enum class LogFormat { text, json };
 
+// The defaults of [sync]. automatic: strict from three synchronous nodes on, relaxed with fewer. strict: from two on.
+// relaxed: commits wait for a standby while there is one. async: they never wait.
+enum class Durability { automatic, strict, relaxed, async };
+
+// "sync.strict" and its value as TOML; see config/cluster_keys.hpp.
+using ClusterKeys = std::map<std::string, std::string>;
+
+enum class Source { file, cluster };
+
+// A key or a member in the file that has no effect, because the cluster has another value.
+struct Override {
+    std::string key, what, hint;
+};
+
+struct Sources {
+    std::map<std::string, Source> given;  // "sync.mode", "node[1].priority"; all other keys have their default
+    std::vector<Override> overridden;
+    // Configurations with the same values are equal, wherever those come from.
+    bool operator==(const Sources&) const { return true; }
+};
+
 struct Config {
     std::string path;  // the file it came from
     std::string cluster;
@@ -84,10 +106,15 @@ struct Config {
     std::string state_dir = state_folder();
     Hooks hooks;
     Policy policy;  // everything that decisions depend on
+    Durability durability = Durability::relaxed;
+    ClusterKeys cluster_keys{};  // their values are in the fields above too
+    Sources sources{};
 
     const Node* find(const NodeName& name) const;
     // How many can lead, one after the other.
     int leaders() const;
+    // How many of those a commit may wait for.
+    int synchronous_nodes() const;
     // The conninfo by which this host reaches the node or the witness: for the local node its
     // local_conninfo, where there is one, and what that leaves open from its conninfo; dbname where it is not given;
     // application_name always "pgcm/<local>", by which a holder of the lease is known ("pgcm" without a local node).

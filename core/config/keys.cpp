@@ -11,6 +11,7 @@ void list_members(Keys& keys, Config& config) {
     keys.text("name", config.cluster);
     keys.local_node("local", config.local);
     keys.text("dbname", config.dbname);
+    keys.one_of("durability", config.durability);
     config.nodes.resize(keys.count("node", config.nodes.size()));
     for (std::size_t i = 0; i < config.nodes.size(); ++i) {
         auto& node = config.nodes[i];

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "config/cluster_keys.hpp"
+#include "config/sources.hpp"
 #include "config/validate.hpp"
 #include "model/slot_names.hpp"
 
@@ -22,8 +24,11 @@ void fill_policy(Config& config) {
     policy.fence_margin = config.lease.fence_margin;
     policy.trust_refused = config.lease.trust_refused;
     for (const auto& witness : config.witnesses) policy.witnesses.push_back(witness.name);
+    // sync.mode = "off" would not do: it leaves in synchronous_standby_names whatever is there.
+    const bool is_async =
+        config.durability == Durability::async && policy.sync_mode == SyncMode::automatic && !policy.sync_strict;
     for (const auto& node : config.nodes) {
-        NodePolicy entry{node.name, node.priority, node.nofailover, {}, node.synchronous, node.site};
+        NodePolicy entry{node.name, node.priority, node.nofailover, {}, node.synchronous && !is_async, node.site};
         const auto add = [&](const Conninfo& conninfo) {
             for (auto& address : conninfo.addresses())
                 if (!address.host.empty() &&
@@ -70,17 +75,23 @@ Result<Config> load(const std::string& path, const HostIdentity& around, const s
 
 Result<Config> parse(std::string_view toml, std::string_view path, const HostIdentity& around, bool others_may_read,
                      const std::optional<Members>& members) {
+    Config written;
+    Reader file{toml, std::string{path}, false};
+    list_keys(file, written);
+
     Config config;
     config.path = path;
     Reader reader{toml, config.path, others_may_read};
     if (members) {
-        reader.take_members(members->toml, members_path(without_members(toml, path).state_dir));
+        reader.take_members(members->toml, members_path(written.state_dir));
         config.policy.members = members->edition;
+        config.cluster_keys = cluster_keys_of(*members);
     }
     list_keys(reader, config);
     validate(reader, config, around);
     if (reader.error()) return fail(*reader.error());
     fill_policy(config);
+    config.sources = find_sources(config, file, written, members.has_value());
     return config;
 }
 

@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <boost/algorithm/string/replace.hpp>
 #include <nlohmann/json.hpp>
 
+#include "config/cluster_keys.hpp"
 #include "config/nearest.hpp"
 #include "config/subcommands.hpp"
 #include "config/values.hpp"
@@ -62,7 +64,16 @@ Result<Members> members_of(const Config& config, Edition edition) {
         if (has_password(node.conninfo) || has_password(node.local_conninfo)) return refuse(node.name);
     for (const auto& witness : config.witnesses)
         if (has_password(witness.conninfo)) return refuse(witness.name);
-    return Members{edition, sections_of_members(show(config))};
+    return with_cluster_keys({edition, sections_of_members(show(config))}, config.cluster_keys);
+}
+
+Members without_defaults(Members members) {
+    Config one_node;
+    one_node.nodes.resize(1);
+    for (const auto& line : postgres::split(sections_of_members(show(one_node)), '\n'))
+        if (line.find(" = ") != std::string::npos && !line.starts_with("name"))
+            boost::replace_all(members.toml, "\n" + line + "\n", "\n");
+    return members;
 }
 
 Result<Members> altered(Members members, const NodeName& node, const std::vector<std::string>& keys) {

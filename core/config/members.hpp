@@ -8,7 +8,7 @@ namespace pgcm::config {
 
 struct Members {
     Edition edition;
-    std::string toml;  // sections [[node]] and [[witness]]
+    std::string toml;  // sections [[node]] and [[witness]], and config/cluster_keys.hpp
     bool has(const NodeName& node) const;
 };
 
@@ -16,14 +16,18 @@ struct Members {
 std::string setting_text(const Members& members);
 std::optional<Members> read_setting(std::string_view text);
 
-// Those of a configuration, as its own file would write them. Error: a connection string has a password, which all
+// The members and the cluster-wide keys of a configuration. Error: a connection string has a password, which all
 // users of the database could read in the catalog.
 Result<Members> members_of(const Config& config, Edition edition);
 
 // With other values for the keys of a node, each as "priority=200". Error: usage, there is no such node or key.
 Result<Members> altered(Members members, const NodeName& node, const std::vector<std::string>& keys);
 
-// The text of a configuration file with these members in the place of its own.
+// Without the keys of [[node]] that have their default value.
+Members without_defaults(Members members);
+
+// The text of a configuration file with these nodes and witnesses in the place of its own. Nothing else is copied from
+// the membership: pgcm's database role must not be able to put a command into a file.
 std::string with_members(std::string_view toml, const Members& members);
 
 // The text of a configuration file with this value, written as TOML, for a key of a section; empty: without that key.

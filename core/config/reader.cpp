@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "config/cluster_keys.hpp"
 #include "config/conninfo_syntax.hpp"
 #include "config/nearest.hpp"
 #include "config/toml.hpp"
@@ -80,6 +81,7 @@ struct Reader::File {
     toml::table parse(std::string_view toml, const std::string& from);
     void check_section(const toml::key& key, const toml::node& value);
     void check_keys(const SectionKeys& known, const toml::table& table);
+    void take_cluster_keys(toml::node& keys);
     // What the parser makes up (an implicit table) has no place of its own, and counts as the file's beginning.
     void fail(const toml::source_region& place, std::string_view label, std::string_view what, std::string hint = {}) {
         if (error) return;
@@ -161,6 +163,22 @@ void Reader::File::check_keys(const SectionKeys& known, const toml::table& table
                         fmt::format("{} takes {}", known.header(), fmt::join(known.keys, ", ")));
 }
 
+void Reader::File::take_cluster_keys(toml::node& keys) {
+    constexpr std::string_view refusal = "is not a cluster-wide key";
+    if (error) return;
+    if (!keys.is_table()) return fail(keys.source(), cluster_wide_section, "is not a section");
+
+    for (auto&& [section, values] : *keys.as_table()) {
+        if (!values.is_table()) return fail(section.source(), shown(section.str()), refusal);
+        for (auto&& [key, value] : *values.as_table()) {
+            const auto label = shown(section.str()) + "." + shown(key.str());
+            if (!is_cluster_wide(label)) return fail(key.source(), label, refusal);
+            root.insert(section, toml::table{});
+            root.get_as<toml::table>(section.str())->insert_or_assign(key, std::move(value));
+        }
+    }
+}
+
 Reader::Reader(std::string_view toml, std::string path, bool others_may_read)
     : file_(std::make_unique<File>(File{std::move(path)})), others_may_read_(others_may_read) {
     file_->root = file_->parse(toml, file_->path);
@@ -172,7 +190,14 @@ Reader::~Reader() = default;
 void Reader::take_members(std::string_view toml, std::string path) {
     took_members_ = true;
     auto members = file_->parse(toml, path);
-    for (const auto& [key, value] : in_order(members)) file_->check_section(*key, *value);
+    if (auto* keys = members.get(cluster_wide_section)) file_->take_cluster_keys(*keys);
+    members.erase(cluster_wide_section);
+
+    for (const auto& [key, value] : in_order(members)) {
+        if (*key != "node" && *key != "witness")
+            file_->fail(key->source(), shown(key->str()), "is not a section of the membership");
+        file_->check_section(*key, *value);
+    }
     for (const std::string_view section : {"node", "witness"}) {
         file_->root.erase(section);
         if (auto* found = members.get(section)) file_->root.insert(section, std::move(*found));

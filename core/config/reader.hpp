@@ -14,7 +14,7 @@ class Reader : public Keys {
     Reader(std::string_view toml, std::string path, bool others_may_read);
     ~Reader() override;
 
-    // The nodes and witnesses of that text take the place of the file's own.
+    // The nodes, witnesses and cluster-wide keys of that text take the place of the file's own.
     void take_members(std::string_view toml, std::string path);
     bool took_members() const { return took_members_; }
 

@@ -6,6 +6,7 @@
 
 #include "config/keys.hpp"
 #include "config/nearest.hpp"
+#include "config/sources.hpp"
 #include "config/values.hpp"
 #include "model/slot_names.hpp"
 
@@ -17,18 +18,25 @@ using Json = nlohmann::ordered_json;
 // Writes each key as TOML and as JSON, and notes its name.
 class Shown : public Keys {
   public:
-    explicit Shown(Config config) {
+    explicit Shown(Config config, Comments comments = Comments::none)
+        : given_(config.sources.given), comments_(comments) {
         json_ = {{"schema", "pgcm.config/1"}, {"path", config.path}};
         config.server.slot = slot_pattern(config.server.slot);
         list_keys(*this, config);
     }
     const std::string& toml() const { return toml_; }
-    const Json& json() const { return json_; }
+    Json json() const {
+        auto document = json_;
+        for (const auto& entry : entries_) document["sources"][entry.path()] = source_of(entry);
+        return document;
+    }
+    const std::vector<Entry>& entries() const { return entries_; }
     const std::vector<SectionKeys>& sections() const { return sections_; }
 
     void section(std::string_view name) override { begin({name, false, {}}, json_[std::string{name}]); }
-    void section(std::string_view name, std::size_t) override {
+    void section(std::string_view name, std::size_t index) override {
         begin({name, true, {}}, json_[plural(name)].emplace_back());
+        index_ = index;
     }
     std::size_t count(std::string_view name, std::size_t known) override {
         json_[plural(name)] = Json::array();
@@ -76,19 +84,35 @@ class Shown : public Keys {
         toml_ += (toml_.empty() ? "" : "\n") + section.header() + "\n";
         sections_.push_back(std::move(section));
         section_ = &json;
+        index_.reset();
+    }
+    std::string_view source_of(const Entry& entry) const {
+        const auto found = given_.find(entry.path());
+        return found == given_.end() ? "default" : name_of(found->second);
+    }
+    void record(std::string_view key, std::string_view toml) {
+        sections_.back().keys.push_back(key);
+        entries_.push_back({fmt::format("{}.{}", sections_.back().section, key), index_, std::string{toml}});
     }
     void add(std::string_view key, std::string_view toml, Json json, std::string_view unit = "") {
-        toml_ += fmt::format("{} = {}\n", key, toml);
+        record(key, toml);
+        const auto line = fmt::format("{} = {}", key, toml);
+        const auto source = source_of(entries_.back());
+        if (comments_ == Comments::above) toml_ += fmt::format("# {}: {}\n", key, source);
+        toml_ += comments_ == Comments::beside ? fmt::format("{:<38}  # {}\n", line, source) : line + "\n";
         (*section_)[fmt::format("{}{}", key, unit)] = std::move(json);
-        sections_.back().keys.push_back(key);
     }
     void add_some(std::string_view key, std::optional<std::string> value) {
         if (value) return text(key, *value);
         toml_ += fmt::format("# {} is not set\n", key);
         (*section_)[std::string{key}] = nullptr;
-        sections_.back().keys.push_back(key);
+        record(key, "");
     }
 
+    std::map<std::string, Source> given_;
+    Comments comments_;
+    std::optional<std::size_t> index_;  // of the current [[section]]
+    std::vector<Entry> entries_;
     std::string toml_;
     Json json_;
     Json* section_ = nullptr;  // the object in json_ that takes the next key
@@ -99,6 +123,14 @@ class Shown : public Keys {
 
 std::string show(const Config& config) {
     return Shown(config).toml();
+}
+
+std::string show_with_sources(const Config& config, Comments comments) {
+    return Shown(config, comments).toml();
+}
+
+std::vector<Entry> entries_of(const Config& config) {
+    return Shown(config).entries();
 }
 
 std::string show_json(const Config& config) {

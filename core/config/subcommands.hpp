@@ -15,6 +15,10 @@ std::vector<Finding> check(const Config& config);
 // The effective configuration in full: each key with its value, defaults included, secrets as "********". As TOML;
 // parse() of it gives the same Config where there are no secrets. Keys without a value stand as comments.
 std::string show(const Config& config);
+// The same with the source of each value in a comment: default, file or cluster. Scripts that read the text line
+// by line need the comment above the key.
+enum class Comments { none, beside, above };
+std::string show_with_sources(const Config& config, Comments comments);
 
 // One JSON document, schema "pgcm.config/1", without a line break at its end.
 std::string show_json(const Config& config);

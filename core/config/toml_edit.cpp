@@ -1,4 +1,6 @@
 // with_members() and with_value() of config/members.hpp: they change a configuration file and keep its comments.
+#include "config/toml_edit.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -6,18 +8,10 @@
 #include <sstream>
 
 #include "config/members.hpp"
-#include "config/toml.hpp"
+#include "config/toml_syntax.hpp"
 
 namespace pgcm::config {
 namespace {
-
-std::optional<toml::table> table_if_valid(std::string_view text) try {
-    return toml::parse(text);
-} catch (const toml::parse_error&) {
-    return std::nullopt;
-} catch (const TomlAssertion&) {
-    return std::nullopt;
-}
 
 // The lines of a TOML text, addressed by the source positions of its nodes.
 class SourceLines {
@@ -65,6 +59,30 @@ std::string text_meaning(const toml::table& wanted, std::string edited) {
 
 }  // namespace
 
+std::optional<toml::table> table_if_valid(std::string_view text) try {
+    if (line_of_excess_dots(text)) return std::nullopt;
+    return toml::parse(text);
+} catch (const toml::parse_error&) {
+    return std::nullopt;
+} catch (const TomlAssertion&) {
+    return std::nullopt;
+}
+
+std::string nodes_and_witnesses(std::string_view toml) {
+    const auto root = table_if_valid(toml);
+    if (!root) return {};
+
+    SourceLines lines{toml};
+    toml::table wanted;
+    for (const auto& [key, value] : *root) {
+        if ((key == "node" || key == "witness") && value.is_array_of_tables())
+            wanted.insert(key, value);
+        else
+            lines.erase(value);
+    }
+    return text_meaning(wanted, lines.text());
+}
+
 // Both functions return an invalid text unchanged: loading it reports the error with its position.
 std::string with_members(std::string_view toml, const Members& members) {
     auto root = table_if_valid(toml);
@@ -75,7 +93,7 @@ std::string with_members(std::string_view toml, const Members& members) {
         if (const auto* old = root->get(section)) lines.erase(*old);
         root->erase(section);
     }
-    return text_meaning(*root, lines.text()) + "\n" + members.toml;
+    return text_meaning(*root, lines.text()) + "\n" + nodes_and_witnesses(members.toml);
 }
 
 std::string with_value(std::string_view toml, std::string_view section, std::string_view key, std::string_view value) {

@@ -190,12 +190,31 @@ void validate_members(Reader& reader, Config& config, const HostIdentity& around
     find_local_node(reader, config, around);
 }
 
-void validate_sync(Reader& reader, Config& config) {
+// The keys of [sync] that neither the file nor the cluster sets.
+void derive_sync(const Reader& reader, Config& config) {
     auto& policy = config.policy;
+    if (policy.sync_mode == SyncMode::off) return;
+
+    const int nodes = config.synchronous_nodes();
+    const bool strict_by_durability = (config.durability == Durability::automatic && nodes >= 3) ||
+                                      (config.durability == Durability::strict && nodes >= 2);
+    if (!reader.given("sync.strict")) policy.sync_strict = strict_by_durability;
+    if (!policy.sync_strict) return;
+
+    // Agents of an earlier release may read the same file, and all agents must derive the same values from it.
+    const bool keeps_old_defaults = !config.cluster_keys.contains("sync.strict") && !reader.given("cluster.durability");
+    if (!reader.given("sync.mode") && !keeps_old_defaults && config.leaders() > 1) policy.sync_mode = SyncMode::quorum;
+
+    // Any minority may be lost without losing a commit or blocking commits. With four nodes the count is still 1, so
+    // commits continue while the replacement of a lost third node joins.
+    if (!reader.given("sync.count") && policy.sync_mode != SyncMode::automatic)
+        policy.sync_count = std::max(keeps_old_defaults ? config.leaders() / 2 : (nodes - 1) / 2, 1);
+}
+
+void validate_sync(Reader& reader, const Config& config) {
+    const auto& policy = config.policy;
     const bool named = policy.sync_mode == SyncMode::quorum || policy.sync_mode == SyncMode::priority;
     const auto standbys = config.leaders() - 1;
-    // So many nodes may be lost together, the primary among them, without a commit or the next failover.
-    if (!reader.given("sync.count") && named && policy.sync_strict) policy.sync_count = std::max((standbys + 1) / 2, 1);
     // The default of 1 may stand in a cluster of one node, where no mode uses it.
     if (policy.sync_count > (named ? standbys : std::max(standbys, 1)))
         reader.fail("sync.count", fmt::format("{} exceeds the number of standbys ({} nodes - 1 primary = {})",
@@ -375,6 +394,7 @@ void validate_rules(Reader& reader, Config& config) {
     // The locks of a candidate ripen for that long anyway.
     if (!reader.given("timing.failover_after") && policy.quorum == Quorum::majority)
         policy.failover_after = config.lease.ttl;
+    derive_sync(reader, config);
     validate_sync(reader, config);
     validate_lease(reader, config);
     if (policy.quorum != Quorum::majority) return;

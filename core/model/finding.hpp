@@ -16,6 +16,8 @@ enum class FindingCode {
     file_unreadable,
     watchdog,
     state_directory,
+    file_overridden,
+    sync_not_strict,
     // who answers, and as what
     unreachable,
     examination_failed,

@@ -48,7 +48,7 @@ const Case cases[] = {
     {"text_for_number", "[lease]\nport = \"x\"\n", "f:10:8: lease.port: expected an integer, found a string"},
     {"fraction", "[lease]\nport = 1.5\n", "f:10:8: lease.port: expected an integer, found a floating-point number"},
     {"subsection", "[cluster.x]\n",
-     "f:9:10: cluster.x: there is no such key; the nearest is name | [cluster] takes name, local, dbname"},
+     "f:9:10: cluster.x: there is no such key; the nearest is name | [cluster] takes name, local, dbname, durability"},
     {"text_for_flag", "[sync]\nstrict = \"yes\"\n",
      "f:10:10: sync.strict: expected true or false, found a string | write strict = true"},
     {"date_for_text", "[log]\nformat = 1979-05-27\n", "f:10:10: log.format: expected a string, found a date or time"},
