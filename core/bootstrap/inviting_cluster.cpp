@@ -91,7 +91,7 @@ Result<void> find_primary(InvitingCluster& cluster, const Conninfo& contacted, c
         return {};
     }
     return fail(ErrorCode::refused, fmt::format("could not connect to a primary ({})", fmt::join(others, "; ")),
-                "run pgcm status on a member");
+                "run pgcm status on a member; if the majority is lost for good, run pgcm recover there");
 }
 
 Result<void> fetch_server_configuration(InvitingCluster& cluster) {
