@@ -12,6 +12,7 @@
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
 #include "os/terminal.hpp"
+#include "output/guarantee.hpp"
 #include "output/human.hpp"
 #include "output/json.hpp"
 #include "output/read_journal.hpp"
@@ -156,11 +157,18 @@ int plugin_exit(Verdict verdict) {
     return verdict == Verdict::healthy ? 0 : verdict == Verdict::degraded ? 1 : 2;
 }
 
+// A saved view has no guarantee: the configuration of its cluster may be unknown.
 std::string shown(const View& view, const Alerts& alerts, Verdict verdict, const Policy& policy,
-                  const Options& options) {
-    if (options.for_people()) return output::status_table(view, alerts, verdict, policy, options.style());
-    return output::status_json(view, alerts, verdict, output::write_view(view, output::Layout::line),
-                               output::Layout::indented);
+                  const StatusFlags& flags, const Options& options) {
+    using output::Layout;
+    const auto guarantee = output::guarantee_of(policy, view);
+    if (options.for_people())
+        return output::status_table(view, alerts, verdict, policy, options.style()) +
+               (flags.saved ? "" : "\n" + output::guarantee_text(guarantee, options.style()));
+
+    const auto status =
+        output::status_json(view, alerts, verdict, output::write_view(view, Layout::line), Layout::indented);
+    return flags.saved ? status : output::with_guarantee(status, guarantee, Layout::indented);
 }
 
 Result<int> show(const View& view, const Policy& policy, const StatusFlags& flags, const Options& options,
@@ -169,7 +177,7 @@ Result<int> show(const View& view, const Policy& policy, const StatusFlags& flag
     if (const auto full = disk ? monitor::alert_of(*disk, view.local) : std::nullopt) alerts.push_back(*full);
     const auto verdict = failover::verdict(view, alerts);
     const auto text = flags.plugin ? output::plugin_line(view, alerts, verdict) + "\n"
-                                   : shown(view, alerts, verdict, policy, options);
+                                   : shown(view, alerts, verdict, policy, flags, options);
     const int plugin_code = output::is_shut_out(view, verdict) ? 3 : plugin_exit(verdict);
     return print(text, flags.plugin ? plugin_code : exit_of(verdict));
 }
