@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <system_error>
 
+#include "config/members.hpp"
 #include "config/values.hpp"
 #include "os/files.hpp"
 
@@ -33,10 +34,34 @@ void check_members(const Config& config, Findings& out) {
                     "put its network host name into conninfo, and the local address into local_conninfo");
     if (config.policy.quorum == Quorum::majority && config.policy.voters() == 2)
         add(out, Severity::warning, FindingCode::voters_few, "failover.quorum",
-            "the majority of 2 voters is 2: when one is lost, there is no failover", "add a [[witness]]");
+            "the majority of 2 voters is 2: when one is lost, there is no failover",
+            "add a third voter: pgcm witness add NAME CONNINFO");
     if (!config.local)
         add(out, Severity::notice, FindingCode::not_a_node, "cluster.local",
             "this host is not a cluster node, so it can only monitor", "set cluster.local or $PGCM_NODE, if it is one");
+}
+
+void check_overrides(const Config& config, Findings& out) {
+    for (const auto& one : config.sources.overridden)
+        add(out, one.key == "witness" ? Severity::warning : Severity::notice, FindingCode::file_overridden, one.key,
+            one.what, one.hint);
+}
+
+// With fewer than three nodes strict mode costs availability. A durability that the operator chose is no finding.
+void check_durability(const Config& config, Findings& out) {
+    const auto& policy = config.policy;
+    const bool unmanaged = policy.sync_mode == SyncMode::off;
+    const bool chosen =
+        config.sources.given.contains("cluster.durability") || config.cluster_keys.contains("sync.strict");
+    if ((policy.sync_strict && !unmanaged) || chosen || config.synchronous_nodes() < 3) return;
+
+    const bool needs_mode =
+        unmanaged || (policy.sync_mode == SyncMode::automatic && config.sources.given.contains("sync.mode"));
+    const bool needs_lease = policy.quorum == Quorum::any && config.server.managed;
+    add(out, Severity::notice, FindingCode::sync_not_strict, "sync.strict",
+        "is not in effect, so a failover can lose acknowledged commits",
+        fmt::format("pgcm config set {}{}sync.strict=true", needs_lease ? "failover.quorum=majority " : "",
+                    needs_mode ? "sync.mode=quorum " : ""));
 }
 
 void check_run_as(const ServerSettings& server, Findings& out) {
@@ -148,9 +173,17 @@ void check_state_dir(const std::string& path, Findings& out) {
 
 }  // namespace
 
+std::optional<std::string> membership_problem(const Config& config) {
+    const auto path = members_path(config.state_dir);
+    if (config.policy.members != Edition{} || !exists(path).value_or(false)) return std::nullopt;
+    return in_quotes(path) + " is unreadable, invalid or of another cluster; its members and keys are not applied";
+}
+
 std::vector<Finding> check(const Config& config) {
     Findings out;
     check_members(config, out);
+    check_overrides(config, out);
+    check_durability(config, out);
     if (config.local) {
         check_run_as(config.server, out);
         check_binaries(config.server, out);
@@ -162,6 +195,9 @@ std::vector<Finding> check(const Config& config) {
     check_readable("serve.key", config.serve.key, out);
     check_readable("serve.client_ca", config.serve.client_ca, out);
     check_state_dir(config.state_dir, out);
+    if (auto problem = membership_problem(config))
+        add(out, Severity::warning, FindingCode::state_directory, "state.dir", std::move(*problem),
+            "let the agent fetch the membership again: sudo systemctl restart pgcm-watch");
     return out;
 }
 

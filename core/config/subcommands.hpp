@@ -12,6 +12,9 @@ namespace pgcm::config {
 // It sees with the rights of whoever calls it.
 std::vector<Finding> check(const Config& config);
 
+// Set if this host has a stored membership that could not be used, so that `config` has only the values of the file.
+std::optional<std::string> membership_problem(const Config& config);
+
 // The effective configuration in full: each key with its value, defaults included, secrets as "********". As TOML;
 // parse() of it gives the same Config where there are no secrets. Keys without a value stand as comments.
 std::string show(const Config& config);

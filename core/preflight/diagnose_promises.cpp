@@ -60,9 +60,11 @@ void check_strictness(PreflightContext& context) {
     if (policy.sync_mode == SyncMode::off || !policy.sync_strict) return;
     const int least = policy.sync_mode == SyncMode::automatic ? 1 : policy.sync_count;
     const auto nodes = std::ssize(policy.nodes);
-    if (least < nodes / 2)
-        context.raise(sync_count_low, warning, {},
-                      {{"count", std::int64_t{least}}, {"needed", nodes - least}, {"nodes", nodes}});
+    const std::int64_t minority = (std::ranges::count_if(policy.nodes, &NodePolicy::synchronous) - 1) / 2;
+    if (least < minority)
+        context.raise(
+            sync_count_low, warning, {},
+            {{"count", std::int64_t{least}}, {"needed", nodes - least}, {"nodes", nodes}, {"wanted", minority}});
     if (context.standbys() > least) return;
     context.raise(sync_strict_short, context.standbys() < least ? critical : warning, {},
                   {{"standbys", std::int64_t{context.standbys()}}, {"wanted", std::int64_t{least}}});

@@ -18,7 +18,7 @@ from waiting import Session, until
 
 
 class Doctor(Scenario):
-    options = {"lease": True, "witnesses": 1, "sync": True, "toml": CALM_LEASE}
+    options = {"lease": True, "witnesses": 1, "sync": True, "toml": {**CALM_LEASE, "cluster.durability": '"relaxed"'}}
 
     def setUp(self):
         super().setUp()

@@ -166,7 +166,25 @@ TEST_F(Check, TheCluster) {
     config_.policy.quorum = Quorum::majority;
     EXPECT_EQ(findings(),
               "warning failover.quorum: the majority of 2 voters is 2: when one is lost, there is no failover | add a "
-              "[[witness]]");
+              "third voter: pgcm witness add NAME CONNINFO");
+}
+
+TEST_F(Check, ADamagedMembership) {
+    std::ofstream{dir_ / "state/members.json"} << "{";
+    EXPECT_TRUE(findings().starts_with("warning state.dir: " + path("state/members.json"))) << findings();
+}
+
+TEST_F(Check, TheCommandForStrictMode) {
+    const auto remedy = [](const std::string& toml) {
+        const auto found = check(parse(toml, "f").value());
+        const auto finding = std::ranges::find(found, FindingCode::sync_not_strict, &Finding::code);
+        return finding == found.end() ? "" : finding->remedy;
+    };
+    EXPECT_EQ(remedy(three_nodes), "pgcm config set sync.strict=true");
+    EXPECT_EQ(remedy(three_nodes + "[sync]\nmode = 'off'\n[failover]\nquorum = 'any'"),
+              "pgcm config set failover.quorum=majority sync.mode=quorum sync.strict=true");
+    EXPECT_EQ(remedy(three_nodes + "[sync]\nstrict = true"), "");
+    EXPECT_EQ(remedy(two_nodes), "");
 }
 
 }  // namespace

@@ -271,8 +271,10 @@ TEST(Diagnose, strictness) {
     EXPECT_EQ(one.found(), "critical sync_strict_short - standbys=2 wanted=3\n");
     one.policy.sync_mode = SyncMode::automatic;
     EXPECT_EQ(one.found(), "") << "count has no meaning there";
+    one.policy.nodes.resize(4, one.policy.nodes.back());
+    EXPECT_EQ(one.found(), "") << "a majority of four is three anyway";
     one.policy.nodes.resize(5, one.policy.nodes.back());
-    EXPECT_EQ(one.found(), "warning sync_count_low - count=1 needed=4 nodes=5\n");
+    EXPECT_EQ(one.found(), "warning sync_count_low - count=1 needed=4 nodes=5 wanted=2\n");
     one.policy.sync_mode = SyncMode::quorum;
     one.policy.sync_count = 2;
     EXPECT_EQ(one.found().find("sync_count_low"), std::string::npos) << one.found();
