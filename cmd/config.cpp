@@ -6,6 +6,7 @@
 #include "config/init.hpp"
 #include "config/load.hpp"
 #include "config/subcommands.hpp"
+#include "config_set.hpp"
 #include "exit.hpp"
 #include "input.hpp"
 #include "options.hpp"
@@ -36,12 +37,16 @@ Result<int> check(bool offline, const Options& options) {
 Result<int> show(const Options& options) {
     const auto config = options.configuration();
     if (!config) return fail(config.error());
+    if (const auto problem = config::membership_problem(*config); problem && !options.quiet)
+        std::cerr << "pgcm: warning: " << *problem << "\n";
+
     const auto& edition = config->policy.members;
     const auto remark = edition == Edition{}
                             ? ""
                             : "# The cluster keeps the list of its nodes and witnesses itself. This is the list " +
                                   to_string(edition) + ".\n";
-    return print(options.json ? config::show_json(*config) : remark + config::show(*config));
+    const auto comments = options.for_people() ? config::Comments::beside : config::Comments::above;
+    return print(options.json ? config::show_json(*config) : remark + config::show_with_sources(*config, comments));
 }
 
 Result<int> import(const std::string& path, const Options& options) {
@@ -83,9 +88,11 @@ Result<int> init(const std::string& conninfo, const Options& options) {
 }  // namespace
 
 Command add_config(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("config", "Check, show, import or generate the configuration");
+    auto* command = app.add_subcommand("config", "Check, show, change, import or generate the configuration");
     auto* checks = command->add_subcommand("check", "Report what would make the next failover fail, with fixes");
-    auto* shows = command->add_subcommand("show", "Print the effective configuration, secrets masked");
+    auto* shows = command->add_subcommand("show", "Print the effective configuration and its sources, secrets masked");
+    const auto sets = add_config_set(*command, options);
+    const auto unsets = add_config_unset(*command, options);
     auto* imports = command->add_subcommand("import", "Print a pgClusterMonitor config.ini as TOML");
     auto* inits = command->add_subcommand("init", "Print a configuration for the cluster that already runs");
     for (auto* part : {checks, shows, imports, inits}) part->fallthrough();
@@ -99,10 +106,13 @@ Command add_config(CLI::App& app, Options& options) {
     return {command, [=, &options]() -> Result<int> {
                 if (checks->parsed()) return check(*offline, options);
                 if (shows->parsed()) return show(options);
+                if (sets.app->parsed()) return sets.run();
+                if (unsets.app->parsed()) return unsets.run();
                 if (imports->parsed()) return import(*path, options);
                 if (inits->parsed()) return init(*conninfo, options);
                 return fail(ErrorCode::usage, "pgcm config requires a subcommand",
-                            "pgcm config check, pgcm config show, pgcm config import FILE, or pgcm config init");
+                            "pgcm config check, pgcm config show, pgcm config set KEY=VALUE, pgcm config import FILE, "
+                            "or pgcm config init");
             }};
 }
 

@@ -20,7 +20,7 @@ def documented(page):
 class Flags(unittest.TestCase):
     def test_there_are_commands(self):
         self.assertIn("watch", told.COMMANDS)
-        self.assertEqual(told.CONFIG_PARTS, ["check", "show", "import", "init"])
+        self.assertEqual(told.CONFIG_PARTS, ["check", "show", "set", "unset", "import", "init"])
 
     def test_global_flags(self):
         self.assertEqual(documented("pgcm.1"), told.GLOBAL)
