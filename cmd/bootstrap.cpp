@@ -8,6 +8,7 @@
 #include "options.hpp"
 #include "os/files.hpp"
 #include "os/terminal.hpp"
+#include "output/json.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -40,12 +41,27 @@ struct SetUpFlags {
     }
 };
 
+void print_guarantee(const output::Guarantee& guarantee, const Options& options) {
+    if (options.json)
+        std::cerr << output::with_guarantee(R"({"schema": "pgcm.guarantee/1"})", guarantee, output::Layout::line)
+                  << "\n";
+    else
+        std::cerr << output::guarantee_text(guarantee, options.style());
+}
+
+Result<int> print_set_up_report(const bootstrap::SetUp& done, const Options& options) {
+    if (options.for_people() || !done.guarantee) return tell_steps(done.report, options);
+    const auto report = output::operation_json(done.report.operation, done.report, {}, output::Layout::line);
+    return print(output::with_guarantee(report, *done.guarantee, output::Layout::indented));
+}
+
 // The line for the next host stands alone on standard output.
 Result<int> tell_line(const Result<bootstrap::SetUp>& done, const Options& options) {
     if (!done) return fail(done.error());
+    if (done->guarantee && !options.quiet) print_guarantee(*done->guarantee, options);
     if (!done->agent_line.empty() && !options.quiet)
         std::cerr << "\nStart the agent of this node with:\n\n" << done->agent_line << "\n";
-    if (done->join_line.empty()) return tell_steps(done->report, options);
+    if (done->join_line.empty()) return print_set_up_report(*done, options);
     if (!options.quiet)
         std::cerr
             << "\nWithin an hour, run this on each standby host (it needs pgcm and the same PostgreSQL version):\n\n";
@@ -84,6 +100,11 @@ Command add_init(CLI::App& app, Options& options) {
     command->add_flag("--adopt", flags->request.adopt, "Use a running server; do not create or start one");
     command->add_flag("--restart", flags->request.restart,
                       "Restart the server for new settings even if clients are connected");
+    std::vector<std::pair<std::string, std::optional<config::Durability>>> durabilities;
+    for (const auto& [value, name] : enum_names<config::Durability>) durabilities.emplace_back(name, value);
+    add_choice(*command, "--durability", flags->request.durability, durabilities,
+               "auto (default: strict from three nodes on), strict, relaxed or async")
+        ->type_name("MODE");
     flags->add_to(*command, true);
     return {command, [=, &options]() -> Result<int> {
                 auto request = flags->complete(options);

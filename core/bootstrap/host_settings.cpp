@@ -21,6 +21,23 @@ SELECT w.name, w.value, s.context = 'postmaster' FROM (VALUES
 ) w(name, value, holds) JOIN pg_settings s USING (name) WHERE NOT w.holds;
 )";
 
+// PostgreSQL 12 counts segments.
+constexpr std::string_view wal_retention_sql = R"(
+SELECT name, w.value, false FROM (VALUES
+  ('wal_keep_size', '1GB'),
+  ('wal_keep_segments', (pg_size_bytes('1GB') / pg_size_bytes(current_setting('wal_segment_size')))::text)
+) w(name, value) JOIN pg_settings s USING (name) WHERE s.source = 'default' AND current_setting('restore_command') = '';
+)";
+
+Result<std::vector<Setting>> with_queried(std::vector<Setting> settings, const HostServer& server,
+                                          std::string_view sql) {
+    const auto result = query_as_superuser(server, std::string{sql});
+    if (!result) return fail(result.error());
+    for (const auto& row : result->rows)
+        settings.push_back({row.at(0).value_or(""), row.at(1).value_or(""), row.at(2) == "t"});
+    return settings;
+}
+
 }  // namespace
 
 Result<std::vector<Setting>> missing_settings(const HostServer& server, const std::string& address) {
@@ -31,11 +48,11 @@ Result<std::vector<Setting>> missing_settings(const HostServer& server, const st
     if (const auto needed = listen_addresses_including(current, address); needed != current)
         settings.push_back({"listen_addresses", needed, true});
 
-    const auto others = query_as_superuser(server, std::string{settings_sql});
-    if (!others) return fail(others.error());
-    for (const auto& row : others->rows)
-        settings.push_back({row.at(0).value_or(""), row.at(1).value_or(""), row.at(2) == "t"});
-    return settings;
+    return with_queried(std::move(settings), server, settings_sql);
+}
+
+Result<std::vector<Setting>> missing_wal_retention(const HostServer& server) {
+    return with_queried({}, server, wal_retention_sql);
 }
 
 Result<std::string> set_settings(const HostServer& server, const std::vector<Setting>& settings) {

@@ -11,6 +11,8 @@ struct Setting {
 
 // `address`: where the other nodes reach the server.
 Result<std::vector<Setting>> missing_settings(const HostServer& server, const std::string& address);
+// Retains the WAL that pg_rewind needs on a former primary. Empty if the server retains or can restore some already.
+Result<std::vector<Setting>> missing_wal_retention(const HostServer& server);
 // ALTER SYSTEM and a reload. Returns a text for the report.
 Result<std::string> set_settings(const HostServer& server, const std::vector<Setting>& settings);
 std::string words_of(const std::vector<Setting>& settings);  // "hot_standby = on, ..."

@@ -59,6 +59,7 @@ class Init {
         run_steps();
         auto done = steps_->finish();
         if (done) done->join_line = join_line_;
+        if (done && !request_.dry_run) done->guarantee = guarantee();
         return done;
     }
 
@@ -87,6 +88,27 @@ class Init {
     }
 
     const config::Node& local_node() const { return *config_.find(*config_.local); }
+
+    bool creates_cluster() const { return !keeps_configuration_ && !request_.adopt && state_.standbys.empty(); }
+
+    output::Guarantee guarantee() const {
+        auto now = output::guarantee_of(config_.policy, std::stoi("0" + server_.version));
+        if (!keeps_configuration_ && config_.durability == config::Durability::automatic)
+            now.text += "; with three nodes, no acknowledged commit is lost";
+        return now;
+    }
+
+    Result<void> check_requested_durability() const {
+        if (!request_.durability) return {};
+        if (keeps_configuration_ && request_.durability != config_.durability)
+            return fail(ErrorCode::usage, "--durability cannot change an existing cluster",
+                        fmt::format("pgcm config set cluster.durability={}", name_of(*request_.durability)));
+        // The agent would remove standbys that are not members yet from synchronous_standby_names.
+        if (!keeps_configuration_ && !state_.standbys.empty())
+            return fail(ErrorCode::usage, "--durability cannot be used for a server that already has standbys",
+                        "omit it, join the standbys, then run: pgcm config set sync.mode=quorum sync.strict=true");
+        return {};
+    }
 
     Result<void> load_existing_configuration() {
         if (!exists(request_.config_file).value_or(true)) return {};
@@ -145,6 +167,11 @@ class Init {
         auto settings = missing_settings(server_, address_);
         if (!settings) return fail(settings.error());
         settings_ = std::move(*settings);
+        if (creates_cluster()) {
+            const auto retention = missing_wal_retention(server_);
+            if (!retention) return fail(retention.error());
+            settings_.insert(settings_.end(), retention->begin(), retention->end());
+        }
         if (request_.dry_run) return {};
 
         // Two tools that both promote standbys would create two primaries.
@@ -163,6 +190,7 @@ class Init {
     }
 
     Result<void> plan_configuration() {
+        if (auto checked = check_requested_durability(); !checked) return checked;
         if (keeps_configuration_) return {};
         const auto node = node_name(request_);
         toml_ = for_this_host(new_configuration(node), node, server_);
@@ -179,13 +207,19 @@ class Init {
         // Existing standbys may have a stricter sslmode in their primary_conninfo, which this would override.
         if (!has_standbys) replication.merge(tls);
 
+        std::string durability;
+        if (request_.durability || creates_cluster())
+            durability = fmt::format("durability = \"{}\"\n",
+                                     name_of(request_.durability.value_or(config::Durability::automatic)));
+
         auto text = fmt::format(
             "# Created by `pgcm init`; see pgcm.toml(5). Change nodes with `pgcm join`, `pgcm alter` and `pgcm "
             "remove`:\n"
-            "# the membership stored in the cluster overrides the node sections of this file.\n\n"
-            "[cluster]\nname = {}\ndbname = \"pgcm\"\n\n{}\n[postgres]\ndata_dir = {}\nbin_dir = {}\n",
-            toml_readable(cluster_), node_section(node, address_, server_, tls), toml_readable(server_.data_dir),
-            toml_readable(server_.bin_dir));
+            "# the membership stored in the cluster overrides the node sections of this file.\n"
+            "# `pgcm config set` changes a key on all nodes.\n\n"
+            "[cluster]\nname = {}\ndbname = \"pgcm\"\n{}\n{}\n[postgres]\ndata_dir = {}\nbin_dir = {}\n",
+            toml_readable(cluster_), durability, node_section(node, address_, server_, tls),
+            toml_readable(server_.data_dir), toml_readable(server_.bin_dir));
         if (server_.is_debian_cluster())
             text += fmt::format("config_file = {}\n", toml_readable(server_.config_dir() + "/postgresql.conf"));
         text += fmt::format("replication_conninfo = {}\n\n[serve]\nlisten = {}\n", toml_readable(replication.str()),

@@ -10,6 +10,7 @@
 #include "bootstrap/sql.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
+#include "postgres/role_settings.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
@@ -50,8 +51,8 @@ Result<void> fetch_agent_configuration(InvitingCluster& cluster, const Conninfo&
 
     const auto file = query({}, login, "SELECT encode(pgcm.agent_configuration(), 'hex')");
     const auto text = from_hex(file ? file->single().value_or("") : "").value_or("");
-    cluster.toml =
-        config::with_members(!text.empty() && config::is_utf8(text) ? text : cluster.invitation.toml, *members);
+    cluster.toml = config::with_members(!text.empty() && config::is_utf8(text) ? text : cluster.invitation.toml,
+                                        config::without_defaults(*members));
     cluster.toml = config::with_value(cluster.toml, "cluster", "local", "");
     auto current = config::parse(cluster.toml, "pgcm.toml of " + login.get("host").value_or(""));
     if (!current) return fail(current.error());
@@ -144,6 +145,13 @@ Result<InvitingCluster> contact_cluster(const std::string& member, const std::st
     if (done) done = fetch_server_configuration(cluster);
     if (!done) return fail(done.error());
     return cluster;
+}
+
+std::optional<config::Members> current_members(const InvitingCluster& cluster, const HostServer& local) {
+    auto login = cluster.login;
+    login.set("user", "pgcm").set("password", cluster.invitation.passwords.at("pgcm"));
+    const auto stored = query(local, login, postgres::read_setting(postgres::members_setting));
+    return stored ? config::read_setting(stored->single().value_or("")) : std::nullopt;
 }
 
 Result<agent::HbaBlock> request_admission(const InvitingCluster& cluster, const HostServer& local,

@@ -3,7 +3,7 @@
 #include "agent/hba_block.hpp"
 #include "bootstrap/host_server.hpp"
 #include "bootstrap/invitation.hpp"
-#include "config/config.hpp"
+#include "config/members.hpp"
 
 namespace pgcm::bootstrap {
 
@@ -26,6 +26,9 @@ struct InvitingCluster {
 
 // `member` is "HOST[:PORT]". Changes nothing. Error: refused, for a wrong or expired code, or without a primary.
 Result<InvitingCluster> contact_cluster(const std::string& member, const std::string& code);
+
+// As the primary has it now; empty if it cannot be read. The invitation may have expired during a long clone.
+std::optional<config::Members> current_members(const InvitingCluster& cluster, const HostServer& local);
 
 // Asks the agents to add this host to pg_hba.conf, and waits until the primary admits it. `config` is this host's.
 // Returns the block for the local pg_hba.conf, with the primary's values for the file and TLS.

@@ -68,10 +68,20 @@ class Join {
         steps_.emplace(request_, "join", server_, config_);
         prepare_host();
         become_member();
-        return steps_->finish();
+        auto done = steps_->finish();
+        if (done && !request_.dry_run) done->guarantee = guarantee();
+        return done;
     }
 
   private:
+    // The file lacks the cluster-wide keys, and the node may have joined as a delayed or cascading standby.
+    std::optional<output::Guarantee> guarantee() const {
+        const auto members = current_members(cluster_, server_);
+        const auto joined = config::parse(toml_, request_.config_file, {name_, ""}, false, members);
+        if (!members || !joined) return std::nullopt;
+        return output::guarantee_of(joined->policy, std::stoi("0" + server_.version));
+    }
+
     void prepare_host() {
         auto& steps = *steps_;
         steps.step("admission", "add this host to pg_hba.conf on the members", [&]() -> StepResult {

@@ -2,6 +2,7 @@
 // `pgcm init` and `pgcm join`: how a host becomes a member of a cluster.
 
 #include "commands/commands.hpp"
+#include "output/guarantee.hpp"
 
 namespace pgcm::bootstrap {
 
@@ -13,14 +14,16 @@ struct SetUpRequest {
     bool adopt = false;       // only a server that runs
     bool restart = false;     // also while clients are connected
     bool dry_run = false;
-    commands::Progress progress{};  // may be empty
-    commands::Agree agree{};        // may be empty
+    std::optional<config::Durability> durability{};  // empty: automatic, unless the cluster is adopted
+    commands::Progress progress{};                   // may be empty
+    commands::Agree agree{};                         // may be empty
 };
 
 struct SetUp {
     OperationReport report;
-    std::string join_line;   // what is to be run on the next host
-    std::string agent_line;  // what starts the agent; empty: it runs
+    std::string join_line;                         // what is to be run on the next host
+    std::string agent_line;                        // what starts the agent; empty: it runs
+    std::optional<output::Guarantee> guarantee{};  // empty in a dry run
 };
 
 // Makes this host's server the first node of a cluster, and prepares all that further hosts need. What exists already
