@@ -98,12 +98,9 @@ class Archive(Scenario):
         for node in self.cluster:
             self.assertNotIn("pg_basebackup", node.log())
 
-    def test_foreign_timeline_under_strict(self):
-        self.cluster.configure({"sync.mode": '"quorum"', "sync.strict": "true"})
-        for node in self.cluster:
-            node.agent.send_signal(signal.SIGHUP)
-        until("all agents use promises", lambda: self.primary.value(
-            "SELECT count(*) FROM pg_stat_activity WHERE usename = 'pgcm' AND query LIKE '%| promises%'") == 3)
+    def test_foreign_timeline_without_strict(self):
+        self.cluster.pgcm(self.primary, "config", "set", "sync.strict=false", seconds=120).expect(0)
+        self.cluster.ready()
         self.test_foreign_timeline()
 
 

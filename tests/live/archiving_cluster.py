@@ -43,6 +43,8 @@ class ArchivingCluster(LocalCluster):
         self.init(first)
         self.bin_dir = first.value("SELECT setting FROM pg_config WHERE name = 'BINDIR'")
         first.sql("CREATE TABLE filler (i int)")
+        # As on a server that had its restore_command before init: old WAL is only in the archive.
+        first.sql(f"ALTER SYSTEM RESET {'wal_keep_size' if self.version >= 13 else 'wal_keep_segments'}")
         target = f"{self.archive}/%f"
         alter_system(first, archive_mode="on", restore_command=f"cp {target} %p 2>/dev/null",
                      archive_command=f"test ! -e ../archive-down && test ! -e {target} && "

@@ -6,11 +6,15 @@ from waiting import until
 
 class DefaultCluster(Scenario):
     size = 3
+    durability = None  # for `pgcm init --durability`
+
+    def init(self, cluster, node):
+        return cluster.init(node, self.durability)
 
     def make_cluster(self):
         cluster = LocalCluster()
         first = cluster.add_node()
-        line = cluster.init(first)
+        line = self.init(cluster, first)
         cluster.start_agents(first)
         cluster.add_standbys(line, self.size - 1)
         return cluster
@@ -19,10 +23,13 @@ class DefaultCluster(Scenario):
         super().setUp()
         self.primary = self.cluster.healthy()
         self.standbys = [node for node in self.cluster if node is not self.primary]
-        until("a synchronous standby",
-              lambda: self.primary.sql("SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'"))
+        until("a synchronous standby", lambda: self.durability == "async" or self.primary.sql(
+            "SELECT 1 FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')"))
         # A new vote counts only after lease.ttl. Until then a crash leads to an election instead of a restart.
-        until("all votes count for the primary", lambda: self.size < 3 or self.valid_votes() == self.size)
+        until("all votes count for the primary", lambda: self.size < 3 or self.valid_votes() >= self.size)
+
+    def findings(self, node):
+        return self.cluster.pgcm(node, "config", "check", "--json", "--timeout", "20s").expect(0).json["findings"]
 
     def votes(self):
         return (self.primary.get("/view")[1].get("lease") or {"votes": []})["votes"]

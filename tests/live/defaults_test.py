@@ -25,6 +25,13 @@ class Defaults(DefaultCluster):
             until(lambda: f"{node.name} has all rows: {clients.lost(node)[:5]}", lambda: not clients.lost(node))
         self.assertEqual(overlap(clients.rows), 0, clients.story(began))
 
+    def test_a_new_cluster_is_strict_and_has_no_finding(self):
+        self.assertEqual(self.primary.value("SHOW synchronous_standby_names"), 'ANY 1 ("p2", "p3")')
+        for node in self.cluster:
+            self.assertEqual(self.findings(node), [])
+        self.assertRegex(self.cluster.pgcm(self.primary, "status", "--table").out,
+                         "(?m)^guarantee any 1 of 3 nodes may fail; no acknowledged commit is lost; failover after")
+
     def test_crashed_server_is_restarted(self):
         timeline, postmaster = self.primary.timeline(), self.primary.postmaster()
         with self.application():
@@ -54,8 +61,6 @@ class Defaults(DefaultCluster):
             self.primary.freeze_host()
             new = self.cluster.wait_primary(self.primary)
             clients.wait_rows(20, new)
-            # Without sync.strict, a standby that still follows the old primary could confirm its commits.
-            until("the other standby follows", lambda: self.cluster.streaming(new))
             self.primary.thaw_host()
         self.assert_promoted_once(new, timeline)
 

@@ -113,11 +113,12 @@ class Life(Hosts):
 
     def test_4_commits_wait_for_another_place(self):
         p1, _, _ = self.cluster
-        self.assertEqual(self.sql(p1, "SHOW synchronous_standby_names"), "*")
+        self.assertEqual(self.sql(p1, "SHOW synchronous_standby_names"), 'ANY 1 ("p2", "p3")')
         for name, site in (("p1", "a"), ("p2", "a"), ("p3", "b")):
             self.agent(p1, f"alter {name} site={site}")
-        self.sh(p1, "printf '\n[sync]\nelsewhere = true\n' >>/etc/pgcm/pgcm.toml && sudo systemctl reload pgcm-watch")
-        until("only p3 is in another place", lambda: self.sql(p1, "SHOW synchronous_standby_names") == 'FIRST 1 ("p3")')
+        self.sh(p1, "sudo pgcm config set sync.elsewhere=true")
+        until("only p3 is in another place", lambda: self.sql(p1, "SHOW synchronous_standby_names") == 'ANY 1 ("p3")')
+        self.sh(p1, "sudo pgcm config unset sync.elsewhere")
 
     def test_5_copies_from_backups(self):
         p1, p2, _ = self.cluster

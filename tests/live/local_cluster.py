@@ -66,9 +66,10 @@ class LocalCluster(Cluster):
         node = self.nodes[f"p{number}"] = LocalNode(f"p{number}", f"{self.subnet}.{number}", self)
         return node
 
-    def init(self, node):
+    def init(self, node, durability=None):
         """Returns the line to join with."""
-        line = self.pgcm(node, "init", "--yes", *node.options).expect(0).out
+        chosen = ["--durability", durability] if durability else []
+        line = self.pgcm(node, "init", "--yes", *chosen, *node.options).expect(0).out
         node.read_address()
         if self.tester != self.owner:
             node.psql(f"SET search_path = ''; SELECT 'CREATE ROLE {self.tester} SUPERUSER LOGIN' "

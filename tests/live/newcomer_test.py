@@ -118,10 +118,7 @@ class Newcomer(Hosts):
         self.assertRegex(told, r" [0-9.]+ s left", "with the third voter a lease begins, and the primary has its time")
 
     def test_5_what_is_wrong_changes_nothing(self):
-        """From here on no acknowledged commit may be lost, whoever comes and goes."""
         *others, p4 = self.cluster
-        for node in others:
-            self.sh(node, "printf '\\n[sync]\\nmode = \"quorum\"\\nstrict = true\\n' >>/etc/pgcm/pgcm.toml && sudo systemctl reload pgcm-watch")
         until("strict", lambda: self.sql(self.cluster[self.status(others[0])["primary"]], "SHOW synchronous_standby_names").startswith("ANY 1 (\"p"))
         self.healthy(others[0], *(one["node"] for one in self.status(others[0])["nodes"]))
         primary = self.cluster[self.status(self.cluster["p2"])["primary"]]
@@ -222,6 +219,9 @@ class Adopted(Hosts):
         self.assertEqual(self.sql(p1, "SHOW synchronous_standby_names"), "", "that was for the owner to decide")
         checked = json.loads(self.sh(p1, "sudo -u postgres pgcm config check").out)
         self.assertEqual([one["code"] for one in checked["findings"] if one["severity"] != "notice"], [])
+        advice, = (one["remedy"] for one in checked["findings"] if one["code"] == "sync_not_strict")
+        self.sh(standbys[0], f"sudo {advice}")
+        self.assertEqual(self.sql(p1, "SHOW synchronous_standby_names"), 'ANY 1 ("p2", "p3")')
 
 
 if __name__ == "__main__":

@@ -96,9 +96,6 @@ class Readiness(DefaultCluster):
         self.assertIs(self.cluster.healthy(), self.primary)
 
     def test_7_strict_failover_without_track_activities(self):
-        self.cluster.configure({"sync.mode": '"quorum"', "sync.strict": "true"})
-        for node in self.cluster:
-            self.reload(node)
         until("all agents use promises", lambda: self.primary.value(
             "SELECT count(*) FROM pg_stat_activity WHERE usename = 'pgcm' AND query LIKE '%| promises%'") == 3)
         # As in a cluster whose roles an older release created.

@@ -15,19 +15,23 @@ def alter_system(node, **settings):
 
 class SiteScenario(Scenario):
     toml = {}             # keys of pgcm.toml on all nodes
+    durability = "auto"
     server_settings = {}  # in postgresql.conf of all nodes
 
     def make_cluster(self):
         if SERVER:  # init uses the installed version of PostgreSQL
             defaults = {"timing.scan_period": '"1s"', "timing.probe_timeout": '"1s"', "lease.ttl": '"7s"',
-                        "lease.fence_margin": '"2s"', "timing.failover_after": '"7s"', "timing.conflict_after": '"35s"'}
+                        "lease.fence_margin": '"2s"', "timing.failover_after": '"7s"', "timing.conflict_after": '"35s"',
+                        "cluster.durability": f'"{self.durability}"'}
             cluster = Cluster(lease=True, toml={**defaults, **self.toml}, sets=self.server_settings)
             cluster.settle()
             return cluster
 
         cluster = LocalCluster()
         first = cluster.add_node()
-        line = cluster.init(first)
+        line = cluster.init(first, self.durability)
+        for name in self.server_settings:
+            first.sql(f"ALTER SYSTEM RESET {name}")  # a value of init would take precedence
         if self.server_settings:
             with open(first.data / "postgresql.conf", "a") as file:
                 file.writelines(f"{name} = '{value}'\n" for name, value in self.server_settings.items())

@@ -69,8 +69,6 @@ VARIABLES = {
 
 
 class SiteSettings(SiteScenario):
-    toml = {"sync.mode": '"quorum"', "sync.strict": "true"}
-
     def problem(self, environment=None):
         """Why `pgcm status` does not show the cluster as it is, or None."""
         status = self.cluster.pgcm(self.primary, "status", "--json", "--timeout", "20s", environment=environment)

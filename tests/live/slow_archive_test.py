@@ -47,8 +47,8 @@ class Failing(ArchiveScenario):
         self.assertIn("restore_command is suspended", new.log())
 
 
-class FailingUnderStrict(Failing):
-    toml = {**Failing.toml, "sync.mode": '"quorum"', "sync.strict": "true"}
+class FailingWithoutStrict(Failing):
+    durability = "relaxed"
 
 
 class Delivering(ArchiveScenario):

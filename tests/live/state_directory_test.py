@@ -61,7 +61,6 @@ class FullDisk(DefaultCluster):
     def test_strict_failover(self):
         old = self.cluster.healthy()
         standbys = [node for node in self.cluster if node is not old]
-        self.cluster.configure({"sync.mode": '"quorum"', "sync.strict": "true"})
         for node in self.cluster:
             self.cluster.end_agents(node)
             if node is not old:
