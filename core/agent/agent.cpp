@@ -6,7 +6,8 @@
 
 #include "failover/alerts.hpp"
 #include "failover/decide.hpp"
-#include "failover/members.hpp"
+#include "failover/membership/change_checks.hpp"
+#include "failover/membership/members.hpp"
 #include "failover/readiness.hpp"
 #include "os/service_manager.hpp"
 #include "postgres/role_settings.hpp"
@@ -112,7 +113,8 @@ failover::Output Agent::step(failover::Learned learned) {
         const bool closely = failover_.state().by_promises;
         observer_.prober().beat(closely ? std::optional(monitor::Heartbeat{limit / 5, limit}) : std::nullopt);
         host_checks_->refresh(began);
-        observer_.prober().say(failover::with_host_alerts(failover_.remark(), own_alerts()));
+        observer_.prober().say(
+            failover::with_protocol_version(failover::with_host_alerts(failover_.remark(), own_alerts())));
     }
     if (output.look_now) observer_.prober().kick();
     schedule(output.wake_at);
@@ -132,6 +134,8 @@ void Agent::publish(const failover::Turn& turn) {
         tell_changes(result);
         told_ = std::move(key);
     }
+    if (config_.policy.quorum == Quorum::any)
+        initial_lease_ = failover::initial_lease(turn.view, turn.state, config_.policy).value_or(initial_lease_);
     tell_outage(turn.view);
     look_for_members(turn.view);
 }
@@ -255,6 +259,7 @@ asio::awaitable<void> Agent::watch() {
         });
     if (action_executor_) asio::co_spawn(io_, keep_host_current(), rethrow);
     if (options_.for_real() && config_.server.managed) hba_updater_.start();
+    if (options_.for_real()) check_for_proposed_witness();
     tell_ready();
     while (!stopping_) {
         tick_.expires_after(scans_.until_next(around_.clock.now()));
@@ -313,7 +318,7 @@ void Agent::stop() {
 }
 
 failover::LeaseRecord Agent::record() const {
-    return failover_.lease() != nullptr ? failover_.lease()->record() : failover::LeaseRecord{};
+    return failover_.lease() != nullptr ? failover_.lease()->record() : initial_lease_;
 }
 
 void Agent::stop_when_idle() {

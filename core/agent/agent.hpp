@@ -60,6 +60,8 @@ class Agent {
     void look_for_members(const View& view);
     asio::awaitable<void> read_members(NodeName from);
     void keep_members(const config::Members& members);
+    void check_for_proposed_witness();
+    asio::awaitable<void> test_witness_login(config::Witness witness);
     void schedule(std::optional<BootTime> at);
     asio::awaitable<void> keep_host_current();
     void look_for_resume();
@@ -121,6 +123,7 @@ class Agent {
     bool stopping_ = false;
     bool stop_when_idle_ = false;
     std::optional<BootTime> members_asked_at_;    // of the server that knows a newer list
+    failover::LeaseRecord initial_lease_;         // under failover.quorum = "any"
     bool ticked_ = false;                         // it has lived for a scan_period
     bool at_work_ = false;                        // one piece of work other than a fence is carried out
     std::optional<failover::ActionEnded> ended_;  // what came of the last action

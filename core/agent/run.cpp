@@ -7,7 +7,7 @@
 #include <filesystem>
 
 #include "agent/data_directory_lock.hpp"
-#include "failover/members.hpp"
+#include "failover/membership/members.hpp"
 #include "http/server.hpp"
 #include "os/clock.hpp"
 #include "os/files.hpp"
@@ -140,7 +140,7 @@ class Runner {
             if (const auto stored = store_lease_file(config_.state_dir, text); !stored)
                 log_.say(Level::error, "lease", stored.error().what);
         }
-        inherited_ = std::move(left.record);
+        if (inherited_.votes.empty()) inherited_ = std::move(left.record);  // else failover::initial_lease()
         return {};
     }
 

@@ -2,7 +2,7 @@
 // promote, demote, follow, sync-standby, switchover, pause and resume, as a person calls them. Each blocks until it is
 // done.
 
-#include "config/config.hpp"
+#include "config/members.hpp"
 #include "model/decision.hpp"
 #include "model/view.hpp"
 #include "server/operations.hpp"
@@ -59,6 +59,7 @@ struct PauseRequest {
 // primary (for resume: where there are several, or none and this host has no node); what the server says.
 Result<CommandResult> pause(config::Config config, const PauseRequest& request);
 
+// Has exactly one of the changes.
 struct MembersRequest {
     std::optional<NodeName> removes{};
     std::optional<config::Node> adds{};  // whose standby streams already
@@ -67,6 +68,13 @@ struct MembersRequest {
         std::vector<std::string> keys;  // "priority=200", of its [[node]]
     };
     std::optional<Alteration> alters{};
+    struct Reconfiguration {
+        std::string action;                                            // "set sync.strict=true"
+        std::function<Result<config::Members>(config::Members)> edit;  // of the newest membership
+    };
+    std::optional<Reconfiguration> reconfigures{};
+    std::optional<config::Witness> adds_witness{};
+    std::optional<NodeName> removes_witness{};
     bool dry_run = false;
     Progress progress{};  // may be empty
     Agree agree{};        // may be empty

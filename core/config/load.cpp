@@ -4,6 +4,7 @@
 
 #include "config/cluster_keys.hpp"
 #include "config/sources.hpp"
+#include "config/transition.hpp"
 #include "config/validate.hpp"
 #include "model/slot_names.hpp"
 
@@ -92,6 +93,7 @@ Result<Config> parse(std::string_view toml, std::string_view path, const HostIde
     if (reader.error()) return fail(*reader.error());
     fill_policy(config);
     config.sources = find_sources(config, file, written, members.has_value());
+    if (members) apply_transition(*members, config.policy);
     return config;
 }
 

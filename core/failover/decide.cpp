@@ -4,7 +4,7 @@
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
-#include "failover/members.hpp"
+#include "failover/membership/members.hpp"
 #include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
 

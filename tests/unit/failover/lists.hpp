@@ -1,6 +1,6 @@
 #pragma once
 // Lists of members of up to six nodes, a to f.
-#include "failover/members.hpp"
+#include "failover/membership/members.hpp"
 #include "voters.hpp"
 
 namespace pgcm::failover {

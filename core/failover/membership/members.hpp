@@ -3,6 +3,7 @@
 // be changed. Pure.
 #include "failover/quorum_lease.hpp"
 #include "model/decision.hpp"
+#include "model/state.hpp"
 #include "model/view.hpp"
 
 namespace pgcm::failover {
@@ -24,8 +25,14 @@ std::string agent_behind(const View& view, const Policy& policy);
 std::string against_writing(const View& view, const Policy& policy);
 // Why the list must not be changed yet; empty: it may be, once this has been so for changes_after().
 std::string against_change(const View& view, const Policy& policy);
+// Empty if a majority of the voters has the membership, so that no agent with the previous one gets a lease.
+std::string too_few_informed(const View& view, const Policy& policy);
 // The edition of what the primary writes next.
 Edition next_edition(const View& view, const Policy& policy);
+// Under failover.quorum = "any": the votes that the local primary may count if the next version introduces the lease.
+// No node had that version when it was probed, so no other agent can count a vote within lease.ttl of that. Empty: this
+// view proves nothing, and the previous result stands.
+std::optional<LeaseRecord> initial_lease(const View& view, const State& state, const Policy& policy);
 // What the agent's lease is worth by a new list. One voter more takes nothing from it: whoever has a majority of the
 // voters before keeps every other node from one of the new ones.
 LeaseRecord by_new_list(LeaseRecord record, const Policy& before, const Policy& after);

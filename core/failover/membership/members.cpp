@@ -1,4 +1,4 @@
-#include "failover/members.hpp"
+#include "failover/membership/members.hpp"
 
 #include <fmt/format.h>
 
@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "failover/manual_checks.hpp"
+#include "failover/promises.hpp"
 #include "failover/rules.hpp"
 
 namespace pgcm::failover {
@@ -94,13 +95,19 @@ std::string against_writing(const View& view, const Policy& policy) {
 std::string against_change(const View& view, const Policy& policy) {
     if (auto why = against_writing(view, policy); !why.empty()) return why;
     if (must_be_written(view, policy)) return "the primary has not stored the current membership";
-    // Then also each majority of the list before has one of them, and whoever comes back with that list meets it.
-    const auto know = std::ranges::count_if(view.nodes, [&](const Observation& node) {
-        return node.reach == Reach::accepting && node.members == policy.members;
-    });
-    if (know < majority_of(policy.voters()))
-        return fmt::format("{} nodes have the current membership, {} are required", know, majority_of(policy.voters()));
+    if (auto why = too_few_informed(view, policy); !why.empty()) return why;
     return agent_behind(view, policy);
+}
+
+std::string too_few_informed(const View& view, const Policy& policy) {
+    // Without a lease nobody asks the witnesses, so a lost one must not block its own removal.
+    const bool uses_lease = policy.quorum == Quorum::majority;
+    const auto required = majority_of(policy.voters() - (uses_lease ? 0 : policy.witnesses.size()));
+    const auto informed = std::ranges::count_if(view.voters(), [&](const Observation* voter) {
+        return voter->reach == Reach::accepting && voter->members == policy.members;
+    });
+    if (informed >= required) return {};
+    return fmt::format("{} nodes have the current membership, {} are required", informed, required);
 }
 
 Edition next_edition(const View& view, const Policy& policy) {
@@ -108,7 +115,29 @@ Edition next_edition(const View& view, const Policy& policy) {
     return {term, term == policy.members.term ? policy.members.number + 1 : 1};
 }
 
+std::optional<LeaseRecord> initial_lease(const View& view, const State& state, const Policy& policy) {
+    const auto serving = primaries(view, cluster_system(view));
+    if (serving.size() != 1 || serving.front()->node != view.local || !view.host) return LeaseRecord{};
+
+    auto probed_at = view.at;
+    for (const auto& node : view.nodes) {
+        if (node.reach != Reach::accepting || node.members > policy.members) return std::nullopt;
+        probed_at = std::min(probed_at, node.asked_at);
+    }
+
+    LeaseRecord record;
+    record.term = std::max(highest_term(view, state, policy), policy.members.term) + 1;
+    record.postmaster_pid = view.host->postmaster_pid.value_or(0);
+    for (const auto& voter : policy.voter_names()) record.votes.push_back({voter, probed_at + policy.lease_ttl});
+    return record;
+}
+
 LeaseRecord by_new_list(LeaseRecord record, const Policy& before, const Policy& after) {
+    // The initial lease assumes that all agents get their lock delay from a new membership version.
+    const bool starts_lease =
+        after.quorum == Quorum::majority && after.members > before.members && after.lease_ttl >= before.lease_ttl;
+    if (before.quorum == Quorum::any && !starts_lease) return {};
+
     const auto voters = before.voter_names();
     auto added = after.voter_names();
     std::erase_if(added, [&](const NodeName& name) { return std::ranges::find(voters, name) != voters.end(); });

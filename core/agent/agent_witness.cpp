@@ -1,0 +1,38 @@
+// The agent's part in `pgcm witness add`: it proves that it can log in before the witness gets a vote.
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+
+#include "agent/agent.hpp"
+#include "config/transition.hpp"
+#include "postgres/witness_record.hpp"
+
+namespace pgcm::agent {
+
+void Agent::check_for_proposed_witness() {
+    around_.disk.submit([this, directory = config_.state_dir, cluster = config_.cluster, post = poster_.post()] {
+        const auto members = config::kept_members(directory, cluster);
+        const auto witness = members ? config::proposed_witness(*members) : std::nullopt;
+        if (!witness) return;
+        post([this, witness] {
+            if (!stopping_) asio::co_spawn(io_, test_witness_login(*witness), asio::detached);
+        });
+    });
+}
+
+asio::awaitable<void> Agent::test_witness_login(config::Witness witness) {
+    const auto report = [&](const postgres::Failure& failure) {
+        const auto error = postgres::to_error(failure, "could not use the proposed witness " + witness.name.str());
+        around_.log.say(Level::error, "members", error.what);
+    };
+    const auto timeout = config_.policy.probe_timeout;
+    auto conninfo = config_.reach(witness);
+    auto sql = postgres::WitnessRecord{config_.cluster}.append_login(*config_.local);
+
+    postgres::Session session(io_.get_executor(), observer_.resolver());
+    const auto opened = co_await session.connect(std::move(conninfo), timeout);
+    if (!opened) co_return report(opened.error());
+    const auto written = co_await session.query(std::move(sql), timeout);
+    if (!written) report(written.error());
+}
+
+}  // namespace pgcm::agent

@@ -1,0 +1,62 @@
+#include "commands/member_checks.hpp"
+
+#include <fmt/format.h>
+
+#include "failover/membership/change_plan.hpp"
+#include "server/server_connection.hpp"
+
+namespace pgcm::commands {
+
+asio::awaitable<Result<void>> test_new_addresses(const config::Config& config, config::Config next, NodeName node,
+                                                 const View& view) {
+    const auto executor = co_await asio::this_coro::executor;
+    postgres::Resolver resolver;
+    const auto *before = config.find(node), *after = next.find(node);
+    if (before == nullptr || after == nullptr) co_return Result<void>{};
+    const bool moves = after->conninfo.str() != before->conninfo.str();
+    const bool moves_here = config::local_reach(*after).str() != config::local_reach(*before).str();
+    if (moves_here && !moves && config.local != node)
+        co_return fail(ErrorCode::refused, "local_conninfo can be verified only on the host of " + node.str(),
+                       "run this command there");
+    server::ServerConnection known{executor, resolver, config.reach(*before), node.str(), config.command_timeout};
+    const auto old = co_await server::facts_of(known);
+    for (const bool here : {false, true}) {
+        if (here ? !moves_here || config.local != node : !moves) continue;
+        next.local = here ? std::optional(node) : std::nullopt;
+        server::ServerConnection there{executor, resolver, next.reach(*next.find(node)),
+                                       "the new address of " + node.str(), config.command_timeout};
+        const auto found = co_await server::facts_of(there);
+        if (!found) co_return fail(found.error());
+        const bool is_it =
+            old ? found->started == old->started : found->system_identifier == cluster_system(view).value_or(0);
+        if (!is_it) co_return fail(ErrorCode::refused, "the new address of " + node.str() + " leads to another server");
+    }
+    co_return Result<void>{};
+}
+
+std::string consequences(const Policy& before, const Policy& after) {
+    std::string text;
+    if (after.quorum != before.quorum) {
+        text += fmt::format("\nfailover.quorum will be \"{}\", and is \"{}\" now.", name_of(after.quorum),
+                            name_of(before.quorum));
+        if (after.quorum == Quorum::any) text += " A network partition can then lead to two primaries.";
+    }
+
+    const auto old_count = failover::guaranteed_standbys(SyncRules::of(before));
+    const auto new_count = failover::guaranteed_standbys(SyncRules::of(after));
+    if (new_count > old_count)
+        text += fmt::format("\nEvery commit will wait for {} of the standbys, and block while fewer are available.",
+                            new_count);
+    else if (new_count == 0 && old_count > 0)
+        text += "\nsync.strict will no longer apply: a failover can then lose acknowledged commits.";
+    else if (new_count < old_count)
+        text += fmt::format(
+            "\nCommits will wait for {} of the standbys instead of {}, once all nodes are up and have the change.",
+            new_count, old_count);
+
+    if (after.sync_mode == SyncMode::off && before.sync_mode != SyncMode::off)
+        text += "\nsynchronous_standby_names will keep its present value, and pgcm will no longer change it.";
+    return text;
+}
+
+}  // namespace pgcm::commands

@@ -1,0 +1,57 @@
+#include "commands/member_versions.hpp"
+
+#include <algorithm>
+
+#include "config/load.hpp"
+#include "config/transition.hpp"
+
+namespace pgcm::commands {
+
+Result<config::Config> configuration_with(const config::Config& host, const config::Members& members) {
+    const auto file = config::read_file(host.path);
+    if (!file) return fail(file.error());
+
+    auto config = config::parse(file->text, host.path, config::host_identity(), file->others_may_read,
+                                config::without_transition(members));
+    if (config) config->command_timeout = host.command_timeout;  // --timeout
+    // The position in a generated file does not help the operator.
+    if (!config && config.error().what.starts_with(config::members_path(host.state_dir)))
+        config.error().what.erase(0, config.error().what.find(": ") + 2);
+    return config;
+}
+
+config::Config intended_configuration(config::Config config, const std::optional<Transition>& unfinished) {
+    for (auto& node : config.nodes)
+        if (unfinished && std::ranges::count(unfinished->asynchronous, node.name) > 0) node.synchronous = true;
+    return config;
+}
+
+Result<config::Config> requested_configuration(config::Config config, const MembersRequest& request) {
+    if (request.adds && config.find(request.adds->name) == nullptr) config.nodes.push_back(*request.adds);
+    if (const auto& added = request.adds_witness) {
+        const auto is_same = [&](const config::Witness& witness) {
+            return witness.name == added->name &&
+                   std::ranges::is_permutation(witness.conninfo.pairs(), added->conninfo.pairs());
+        };
+        if (std::ranges::none_of(config.witnesses, is_same)) config.witnesses.push_back(*added);
+    }
+    std::erase_if(config.nodes, [&](const auto& node) { return node.name == request.removes; });
+    std::erase_if(config.witnesses, [&](const auto& witness) { return witness.name == request.removes_witness; });
+
+    auto members = config::members_of(config, config.policy.members);
+    if (members && request.alters) members = config::altered(*members, request.alters->node, request.alters->keys);
+    if (members && request.reconfigures) members = request.reconfigures->edit(*members);
+    if (!members) return fail(members.error());
+    return configuration_with(config, *members);
+}
+
+Result<config::Members> membership_version(config::Config config, std::optional<Transition> transition) {
+    for (auto& node : config.nodes)
+        if (transition && std::ranges::count(transition->asynchronous, node.name) > 0) node.synchronous = false;
+
+    auto members = config::members_of(config, {});
+    if (members && transition) return config::with_transition(*members, *transition);
+    return members;
+}
+
+}  // namespace pgcm::commands

@@ -1,0 +1,97 @@
+#include "config/transition.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace pgcm::config {
+namespace {
+
+constexpr std::string_view transition_prefix = "\n# transition: ", proposal_prefix = "\n# proposed witness: ";
+
+// The rest of the line with that prefix.
+std::optional<std::string> annotation(const Members& members, std::string_view prefix) {
+    const auto at = members.toml.find(prefix);
+    if (at == std::string::npos) return std::nullopt;
+    const auto rest = members.toml.substr(at + prefix.size());
+    return rest.substr(0, rest.find('\n'));
+}
+
+// A null value removes the line.
+Members with_annotation(Members members, std::string_view prefix, const nlohmann::json& value) {
+    auto& toml = members.toml;
+    if (const auto old = annotation(members, prefix)) toml.erase(toml.find(prefix), prefix.size() + old->size());
+    if (value.is_null()) return members;
+
+    if (toml.ends_with('\n')) toml.pop_back();
+    toml += std::string{prefix} + value.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) + "\n";
+    return members;
+}
+
+nlohmann::json sync_rules_json(const SyncRules& sync) {
+    return {{"mode", name_of(sync.mode)},
+            {"count", sync.count},
+            {"strict", sync.strict},
+            {"never_degrades", sync.never_degrades}};
+}
+
+SyncRules read_sync_rules(const nlohmann::json& sync) {
+    return {from_name<SyncMode>(sync.at("mode").get<std::string>()).value(), sync.at("count"), sync.at("strict"),
+            sync.at("never_degrades")};
+}
+
+NodeName read_member_name(const nlohmann::json& name) {
+    return NodeName::make(name.get<std::string>()).value();
+}
+
+}  // namespace
+
+std::optional<Transition> transition_of(const Members& members) try {
+    const auto text = annotation(members, transition_prefix);
+    if (!text) return std::nullopt;
+
+    const auto value = nlohmann::json::parse(*text);
+    Transition transition{read_member_name(value.at("primary")), read_sync_rules(value.at("on_primary")),
+                          read_sync_rules(value.at("on_standbys")),
+                          milliseconds{value.at("standby_ttl_ms").get<std::int64_t>()}};
+    for (const auto& name : value.at("asynchronous")) transition.asynchronous.push_back(read_member_name(name));
+    return transition;
+} catch (const std::exception&) {
+    return std::nullopt;
+}
+
+Members with_transition(Members members, const Transition& transition) {
+    auto asynchronous = nlohmann::json::array();
+    for (const auto& name : transition.asynchronous) asynchronous.push_back(name.str());
+    return with_annotation(std::move(members), transition_prefix,
+                           {{"primary", transition.primary.str()},
+                            {"on_primary", sync_rules_json(transition.on_primary)},
+                            {"on_standbys", sync_rules_json(transition.on_standbys)},
+                            {"standby_ttl_ms", transition.standby_ttl.count()},
+                            {"asynchronous", asynchronous}});
+}
+
+Members without_transition(Members members) {
+    return with_annotation(std::move(members), transition_prefix, nullptr);
+}
+
+void apply_transition(const Members& members, Policy& policy) {
+    if (const auto transition = transition_of(members)) transition->apply_to(policy);
+}
+
+std::optional<Witness> proposed_witness(const Members& members) try {
+    const auto text = annotation(members, proposal_prefix);
+    if (!text) return std::nullopt;
+
+    const auto value = nlohmann::json::parse(*text);
+    return Witness{read_member_name(value.at("name")),
+                   Conninfo::parse(value.at("conninfo").get<std::string>()).value()};
+} catch (const std::exception&) {
+    return std::nullopt;
+}
+
+Members with_proposed_witness(Members members, const std::optional<Witness>& witness) {
+    nlohmann::json value;
+    if (witness) value = {{"name", witness->name.str()}, {"conninfo", witness->conninfo.str()}};
+    return with_annotation(std::move(members), proposal_prefix, value);
+}
+
+}  // namespace pgcm::config

@@ -1,0 +1,100 @@
+#include "failover/membership/change_checks.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
+
+#include "model/promise.hpp"
+#include "model/sync_set.hpp"
+
+namespace pgcm::failover {
+namespace {
+
+constexpr std::string_view protocol_item = " protocol=";
+
+std::ptrdiff_t required_standbys(const Policy& policy, const NodeName& primary) {
+    return std::min<std::ptrdiff_t>(policy.synchronous_standbys(), std::ssize(synchronous_candidates(policy, primary)));
+}
+
+// The primary would lose its lease. A new voter is not in the view; the caller has just connected to it.
+std::string too_few_voters(const Policy& target, const View& view) {
+    const auto reachable = std::ranges::count_if(target.voter_names(), [&](const NodeName& name) {
+        const auto* voter = view.find_voter(name);
+        return voter == nullptr || voter->reach == Reach::accepting;
+    });
+    if (target.quorum != Quorum::majority || reachable >= majority_of(target.voters())) return {};
+    return fmt::format("only {} of {} voters would be reachable, and the primary needs a majority", reachable,
+                       target.voters());
+}
+
+std::string absent_agent(const Observation& primary, const std::vector<NodePolicy>& nodes) {
+    for (const auto& node : nodes)
+        if (!primary.rules.contains(agent_session(node.name)))
+            return "the agent of " + node.name.str() + " is not connected to the primary";
+    return {};
+}
+
+}  // namespace
+
+std::string against_request(const ChangeRequest& request, const View& view) {
+    const auto& primary = *view.find(request.primary);
+    const auto& target = request.target;
+
+    std::vector<std::string> obstacles{too_few_voters(target, view)};
+    if (tightens_commits(request)) obstacles.push_back(against_replication(primary, target, Lsn{}));
+    if (request.needs_upgraded_agents) {
+        obstacles.push_back(outdated_agent(view));
+        obstacles.push_back(absent_agent(primary, {*target.find(request.primary)}));
+    }
+    if (target.witnesses.size() > request.current.witnesses.size())
+        obstacles.push_back(absent_agent(primary, target.nodes));
+
+    std::erase(obstacles, "");
+    return obstacles.empty() ? "" : obstacles.front();
+}
+
+std::string outdated_agent(const View& view) {
+    for (const auto* node : view.servers()) {
+        for (const auto& server : view.nodes) {
+            const auto message = server.rules.find(agent_session(node->node));
+            if (message != server.rules.end() && message->second.find(protocol_item) == std::string::npos)
+                return "the agent of " + node->node.str() + " must be upgraded to this release of pgcm first";
+        }
+    }
+    return {};
+}
+
+std::string with_protocol_version(std::string message) {
+    if (word_in(message).empty()) message += " |";
+    return message.append(protocol_item).append("2");
+}
+
+std::string against_sync_names(const Observation& primary, const Policy& policy) {
+    const auto text = primary.synchronous_standby_names.value_or("");
+    const auto set = read_sync_names(text).value_or(SyncSet{0, false, {}});
+    const auto is_candidate = [&](const std::string& name) {
+        return std::ranges::any_of(synchronous_candidates(policy, primary.node), [&](const NodeName& candidate) {
+            return boost::iequals(application_name(candidate), name, std::locale::classic());
+        });
+    };
+    const bool names_only_candidates = !set.all && std::ranges::all_of(set.names, is_candidate);
+    if (names_only_candidates && set.count >= required_standbys(policy, primary.node)) return {};
+    return fmt::format("synchronous_standby_names on {} is still '{}'", primary.node.str(), text);
+}
+
+std::string against_replication(const Observation& primary, const Policy& policy, Lsn position) {
+    const auto replicas = primary.replicas.value_or(std::vector<Replica>{});
+    const auto ready = std::ranges::count_if(synchronous_candidates(policy, primary.node), [&](const NodeName& name) {
+        return std::ranges::any_of(replicas, [&](const Replica& replica) {
+            return replica.application_name == application_name(name) && replica.state == "streaming" &&
+                   replica.flushed >= position;
+        });
+    });
+    const auto required = required_standbys(policy, primary.node);
+    if (ready >= required) return {};
+    return fmt::format("only {} of the {} required synchronous standbys have caught up with {}", ready, required,
+                       primary.node.str());
+}
+
+}  // namespace pgcm::failover

@@ -1,0 +1,22 @@
+#pragma once
+// The conditions that a membership change checks and waits for. Pure. Each returns the obstacle in words, or an empty
+// string if there is none.
+#include "failover/membership/change_plan.hpp"
+#include "model/view.hpp"
+
+namespace pgcm::failover {
+
+// The target would stop the primary, block its commits, or be misread by an agent.
+std::string against_request(const ChangeRequest& request, const View& view);
+
+// An agent in view is of a release without cluster-wide keys, transitions and witness records.
+std::string outdated_agent(const View& view);
+// An agent's status message, with the item by which outdated_agent() recognizes this release.
+std::string with_protocol_version(std::string message);
+
+// The primary's synchronous_standby_names promise less than the policy.
+std::string against_sync_names(const Observation& primary, const Policy& policy);
+// Too few synchronous standbys have flushed the primary's WAL up to that position.
+std::string against_replication(const Observation& primary, const Policy& policy, Lsn position);
+
+}  // namespace pgcm::failover
