@@ -78,6 +78,8 @@ std::string format_hba_block(const HbaBlock& block, const std::string& old_block
                             entry("local", "all", "pgcm", ""));
     for (const auto& [label, address] : wanted_hba_entries(block, entries_in_block(old_block))) {
         text += fmt::format("{}  # {}\n", entry(type, "all", "pgcm", address), label);
+        // A host that `pgcm recover` dropped may log in to learn of that, but must not stream.
+        if (label.starts_with("lost-host.")) continue;
         text += fmt::format("{}  # {}\n", entry(type, "replication,pgcm", "replicator", address), label);
     }
     if (block.invitation_is_valid)
