@@ -18,15 +18,15 @@ constexpr std::string_view no_hba_entry = "28000", wrong_password = "28P01", can
 constexpr milliseconds admission_timeout = 30s, reload_timeout = 2s;
 
 // `stored` is the role's pg_authid.rolpassword. Only the login test can check a password against a SCRAM verifier.
-std::optional<std::string> choose_password(const std::string& role, const std::string& stored,
-                                           const std::vector<PassfileEntry>& entries) {
+std::optional<std::string> find_password(const std::string& role, const std::string& stored,
+                                         const std::vector<PassfileEntry>& entries) {
     for (const auto& entry : entries) {
         // The entry of an interrupted init or of another cluster is reused, because a new one would hide it.
         if (stored.empty() && !(entry.is_for_all_servers() && entry.role == role)) continue;
         if (stored.starts_with("md5") && postgres::md5_password_hash(entry.password, role) != stored) continue;
         return entry.password;
     }
-    return stored.empty() ? std::optional{random_secret()} : std::nullopt;
+    return std::nullopt;
 }
 
 Conninfo login_of(const std::string& role, Conninfo conninfo) {
@@ -79,12 +79,13 @@ Result<RolePlan> plan_roles(const HostServer& server, const std::set<std::string
             const bool is_our_port = entry.port == "*" || entry.port == server.port;
             return !entry.applies_to(role, hosts) || !is_our_port || entry.password.empty();
         });
-        const auto password = choose_password(role, stored, entries);
-        if (!password)
+        const auto password = find_password(role, stored, entries);
+        if (!password && !stored.empty())
             return fail(ErrorCode::refused,
                         fmt::format("the password of role {} is not in {}", role, passfile_of(server)),
                         fmt::format("add the line *:*:*:{}:PASSWORD to that file", role));
-        plan.passwords[role] = *password;
+        plan.passwords[role] = password ? *password : random_secret();
+        if (!password) plan.generated.insert(role);
         if (!stored.starts_with("SCRAM-SHA-256$")) plan.needs_verifier.insert(role);
     }
     return plan;
@@ -100,7 +101,9 @@ Result<void> create_roles(const HostServer& server, const RolePlan& plan, const 
     // The roles may have existed with other attributes.
     std::string sql = "ALTER ROLE pgcm LOGIN REPLICATION; ALTER ROLE replicator LOGIN REPLICATION;\n";
     for (const auto& role : plan.needs_verifier) {
-        const auto verifier = postgres::scram_verifier(plan.passwords.at(role));
+        const auto& password = plan.passwords.at(role);
+        const auto verifier = plan.generated.contains(role) ? postgres::scram_verifier_for_random(password)
+                                                            : postgres::scram_verifier(password);
         if (!verifier) return fail(verifier.error());
         sql += fmt::format("ALTER ROLE {} PASSWORD {};\n", role, literal(*verifier));
     }

@@ -8,6 +8,7 @@ namespace pgcm::bootstrap {
 struct RolePlan {
     Passwords passwords;
     std::set<std::string> needs_verifier;  // roles without a password, or with an MD5 hash of it
+    std::set<std::string> generated;       // roles whose password is random, and not from the password file
 };
 
 // A role that has a password keeps it. Changes nothing. `hosts`: as in passfile.hpp. Error: refused, when the password

@@ -91,6 +91,13 @@ class Bootstrap(Scenario):
         login = {"host": node.host, "port": node.port, "user": role, "dbname": "pgcm", "passfile": str(self.passfile)}
         return ask({**login, **more}, "SHOW port", 10)
 
+    def test_only_generated_passwords_skip_key_stretching(self):
+        self.existing_server()
+        self.passfile.write_text("*:*:*:replicator:chosen\n")
+        self.cluster.init(self.first)
+        methods = dict(self.first.sql("SELECT rolname, split_part(rolpassword, ':', 1) FROM pg_authid"))
+        self.assertEqual((methods["pgcm"], methods["replicator"]), ("SCRAM-SHA-256$16", "SCRAM-SHA-256$4096"))
+
     def test_members_only_and_tls(self):
         self.existing_server("CREATE ROLE app", ssl="on")
         line = self.cluster.init(self.first)
