@@ -13,9 +13,6 @@ namespace {
 
 namespace ip = boost::asio::ip;
 
-constexpr std::string_view hba_begin_marker = "# BEGIN pgcm";
-constexpr std::string_view hba_end_marker = "# END pgcm";
-
 // What earlier releases wrote. It is replaced unless the operator has edited it.
 constexpr std::string_view unrestricted_hba_block =
     "# pgcm: these lines stand first, because the first line that matches decides.\n"

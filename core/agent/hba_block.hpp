@@ -2,12 +2,16 @@
 // The block at the top of pg_hba.conf that admits pgcm's roles from the members of the cluster.
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "model/error.hpp"
 
 namespace pgcm::agent {
+
+inline constexpr std::string_view hba_begin_marker = "# BEGIN pgcm";
+inline constexpr std::string_view hba_end_marker = "# END pgcm";
 
 // Pairs of a node's name and a host name or IP address.
 using NodeHosts = std::set<std::pair<std::string, std::string>>;

@@ -5,8 +5,8 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <nlohmann/json.hpp>
 
+#include "agent/child_call.hpp"
 #include "os/files.hpp"
-#include "os/process.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -43,12 +43,14 @@ HbaUpdater::HbaUpdater(const asio::any_io_executor& executor, const config::Conf
       clock_(clock),
       log_(log),
       session_(executor, resolver),
+      admin_(executor, config, resolver, session_, clock, log),
       timer_(executor),
       started_at_(clock.now()) {}
 
 void HbaUpdater::start() {
     const auto ended = [this](const std::exception_ptr& thrown) {
         session_.close();
+        admin_.disconnect();
         if (thrown && !stopped_) std::rethrow_exception(thrown);
     };
     asio::co_spawn(timer_.get_executor(), poll(), asio::bind_cancellation_slot(cancel_.slot(), ended));
@@ -60,6 +62,7 @@ void HbaUpdater::stop() {
 }
 
 asio::awaitable<void> HbaUpdater::poll() {
+    co_await admin_.recover();
     const bool needed = co_await was_set_up_by_init();
     if (!needed) co_return;
 
@@ -69,7 +72,8 @@ asio::awaitable<void> HbaUpdater::poll() {
     while (!stopped_) {
         co_await connect(conninfo);
         co_await update();
-        co_await sleep();
+        const bool has_client = co_await admin_.serve(hba_poll_interval_while_invited);
+        if (!has_client) co_await sleep();
     }
 }
 
@@ -88,7 +92,8 @@ asio::awaitable<bool> HbaUpdater::was_set_up_by_init() {
 // A failed login is not logged here: the agent's probe reports it.
 asio::awaitable<void> HbaUpdater::connect(postgres::Conninfo conninfo) {
     if (session_.connected()) co_return;
-    has_schema_ = false;
+    has_schema_ = has_admin_schema_ = false;
+    admin_.recheck();
     applied_ = {};  // a rejoin may have replaced the file
 
     conninfo.set("application_name", "pgcm-hba");
@@ -98,15 +103,19 @@ asio::awaitable<void> HbaUpdater::connect(postgres::Conninfo conninfo) {
 
 asio::awaitable<void> HbaUpdater::update() {
     // A cluster of an earlier release gets the schema with the next `pgcm init`.
-    if (!has_schema_) {
-        const auto table = co_await query("SELECT to_regclass('pgcm.client_addresses')");
+    if (!has_admin_schema_) {
+        const auto table = co_await query("SELECT to_regclass('pgcm.client_addresses'), to_regclass('pgcm.hba')");
         has_schema_ = table && table->single();
         if (!has_schema_) co_return;
+        has_admin_schema_ = table->rows.at(0).at(1).has_value();
     }
-    const auto result = co_await query(session_.planned_once(admission_sql(config_)));
+    auto sql = admission_sql(config_);
+    if (has_admin_schema_) sql = admin_.with_status_columns(sql);
+    const auto result = co_await query(session_.planned_once(std::move(sql)));
     if (!result) co_return;
     auto admission = read_admission(config_, *result);
     auto& block = admission.block;
+    if (has_admin_schema_) admin_.read_status(*result);
 
     // Each new membership starts a new updater. A removed node must log in once more to learn of its removal.
     const auto grace_period = std::max<milliseconds>(10s, 5 * config_.policy.scan_period);
@@ -158,26 +167,10 @@ asio::awaitable<std::optional<postgres::Table>> HbaUpdater::query(std::string sq
     co_return std::nullopt;
 }
 
-// A hung disk or name service stops the child process, not the agent.
 asio::awaitable<std::optional<std::string>> HbaUpdater::in_child(std::function<Result<std::string>()> function) {
-    Invocation child;
-    child.argv.emplace_back("pgcm-hba");
-    child.run_as = config_.server.run_as;
-    child.timeout = hba_timeout;
-    child.function = [function = std::move(function)] {
-        const auto result = function();
-        return result ? "+" + *result : "-" + result.error().what;
-    };
-
-    const auto outcome = co_await pgcm::run(child);
-    if (!outcome)
-        warn(outcome.error());
-    else if (!outcome->ok() || outcome->output.empty())
-        warn(pgcm::to_error(*outcome, child));
-    else if (outcome->output.starts_with('+'))
-        co_return outcome->output.substr(1);
-    else
-        warn(fail(outcome->output.substr(1)).value());
+    auto output = co_await call_in_child(config_.server.run_as, std::move(function));
+    if (output) co_return std::move(*output);
+    warn(output.error());
     co_return std::nullopt;
 }
 

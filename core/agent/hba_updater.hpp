@@ -1,9 +1,11 @@
 #pragma once
 // Keeps pgcm's block in the local pg_hba.conf equal to the membership, and erases an expired invitation. It changes no
-// file without that block, and ends at once in a cluster on which `pgcm init` never ran.
+// file without that block, and ends at once in a cluster on which `pgcm init` never ran. Its loop also drives the
+// AdminService, so that the two never write the file at the same time.
 #include <boost/asio/cancellation_signal.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "agent/admin/service.hpp"
 #include "agent/admission.hpp"
 #include "agent/log.hpp"
 
@@ -37,13 +39,14 @@ class HbaUpdater {
     const Clock& clock_;
     Log& log_;
     postgres::Session session_;
+    AdminService admin_;
     boost::asio::steady_timer timer_;
     boost::asio::cancellation_signal cancel_;
     BootTime started_at_, applied_at_{};
     HbaBlock applied_;
     std::set<std::string> source_addresses_;
     std::string last_warning_;
-    bool has_schema_ = false;
+    bool has_schema_ = false, has_admin_schema_ = false;
     bool stopped_ = false;
 };
 

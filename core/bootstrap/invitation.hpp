@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "agent/cipher.hpp"
 #include "model/error.hpp"
 
 namespace pgcm::bootstrap {
@@ -13,14 +14,16 @@ struct Invitation {
     std::map<std::string, std::string> passwords;  // by role
     std::string version;                           // of PostgreSQL, "15"
     std::string system;                            // the identifier of the database system
+    std::string admin_key{};                       // empty: from an earlier release
 };
 
 // The role by which a new host logs in. Its password is made of the code, too.
 inline constexpr std::string_view invited_role = "pgcm_join";
 inline constexpr const char* new_invitation_hint = "run pgcm init on the primary to get a new join command";
 
-std::string random_secret();  // 32 hexadecimal digits
-std::optional<std::string> from_hex(std::string_view text);
+using agent::from_hex;
+using agent::random_secret;
+
 std::string password_of(const std::string& code);
 
 // Encrypts and authenticates it. Error: it was not sealed with this code.

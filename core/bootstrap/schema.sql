@@ -1,5 +1,6 @@
--- What `pgcm join` needs in the database pgcm. `pgcm init` runs this as a superuser, in one transaction, and may run it
--- again. The role pgcm_join has the invitation's code as the source of its password, and expires with the invitation.
+-- What `pgcm join`, `pgcm hba` and `pgcm settings` need in the database pgcm. `pgcm init` runs this as a superuser, in
+-- one transaction, and may run it again. The role pgcm_join has the invitation's code as the source of its password,
+-- and expires with the invitation.
 
 CREATE SCHEMA IF NOT EXISTS pgcm;
 DO $$ BEGIN
@@ -28,6 +29,40 @@ CREATE TABLE IF NOT EXISTS pgcm.client_addresses (
     expires_at timestamptz DEFAULT now() + interval '1 hour',
     PRIMARY KEY (node, host, address)
 );
+
+-- Agents apply the next two tables with a superuser's privileges, so only superusers may write them.
+
+-- One row: the lines that `pgcm hba` maintains in pg_hba.conf.
+CREATE TABLE IF NOT EXISTS pgcm.hba (
+    version bigint PRIMARY KEY,
+    entries text NOT NULL
+);
+INSERT INTO pgcm.hba SELECT 0, '' WHERE NOT EXISTS (SELECT FROM pgcm.hba);
+
+-- The changes of `pgcm settings` that a node has missed. Its agent runs each version once.
+CREATE TABLE IF NOT EXISTS pgcm.deferred_settings (
+    node text,
+    name text,
+    version bigint NOT NULL,
+    statement text NOT NULL,
+    PRIMARY KEY (node, name)
+);
+
+-- A counter would repeat a version whose commit was lost in a failover.
+CREATE OR REPLACE FUNCTION pgcm.version_after(bigint) RETURNS bigint
+LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
+    SELECT greatest($1 + 1, (date_part('epoch', now()) * 1000)::bigint)
+$$;
+
+-- For `pgcm hba list`: pg_hba.conf without comment lines, other than markers, and without passwords.
+CREATE OR REPLACE FUNCTION pgcm.hba_text() RETURNS bytea
+LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+    SELECT decode(regexp_replace(entries, '(ldapbindpasswd|radiussecrets).*', E'\\1=********', 'gn'), 'escape')
+      FROM encode(pg_read_binary_file(current_setting('hba_file')), 'escape') file,
+           replace(file, chr(13), '') without_cr,
+           replace(without_cr, repeat(chr(92), 2) || chr(10), '') without_continuations,
+           regexp_replace(without_continuations, '^[[:blank:]]*#(?! BEGIN | END ).*', '', 'gn') entries
+$$;
 
 CREATE OR REPLACE FUNCTION pgcm.invitation_is_valid() RETURNS boolean
 LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
@@ -82,7 +117,10 @@ GRANT USAGE ON SCHEMA pgcm TO pgcm, pgcm_join;
 
 GRANT SELECT, DELETE ON pgcm.invitation TO pgcm;
 GRANT SELECT, INSERT, UPDATE, DELETE ON pgcm.client_addresses TO pgcm;
-GRANT EXECUTE ON FUNCTION pgcm.invitation_is_valid() TO pgcm;
+GRANT EXECUTE ON FUNCTION pgcm.invitation_is_valid(), pgcm.hba_text() TO pgcm;
+REVOKE ALL ON pgcm.hba, pgcm.deferred_settings FROM PUBLIC, pgcm;  -- in case of default privileges
+GRANT SELECT (version) ON pgcm.hba TO pgcm;
+GRANT SELECT (node, name, version) ON pgcm.deferred_settings TO pgcm;
 
 GRANT CONNECT ON DATABASE pgcm TO pgcm_join;
 GRANT SELECT ON pgcm.invitation TO pgcm_join;

@@ -4,6 +4,9 @@
 
 #include <boost/asio/this_coro.hpp>
 
+#include "agent/admin/superuser.hpp"
+#include "agent/reload.hpp"
+
 namespace pgcm::commands {
 namespace {
 
@@ -33,11 +36,12 @@ postgres::Conninfo remote_conninfo(config::Config config, const NodeName& node) 
 
 }  // namespace
 
-NodeSettings::NodeSettings(asio::any_io_executor executor, postgres::Resolver& resolver, const config::Config& config,
-                           const NodeName& node)
+NodeSettings::NodeSettings(const asio::any_io_executor& executor, postgres::Resolver& resolver,
+                           const config::Config& config, const NodeName& node)
     : resolver_(resolver),
       timeout_(config.command_timeout),
-      server_(std::move(executor), resolver, config.reach(*config.find(node)), node.str(), timeout_),
+      server_(executor, resolver, config.reach(*config.find(node)), node.str(), timeout_),
+      admin_(executor, resolver, config, node),
       remote_(remote_conninfo(config, node)) {}
 
 asio::awaitable<Result<postgres::Table>> NodeSettings::read() {
@@ -51,11 +55,42 @@ asio::awaitable<Result<bool>> NodeSettings::needs_restart() {
     co_return !pending->rows.empty();
 }
 
-asio::awaitable<Result<void>> NodeSettings::prepare(const std::vector<Parameter>& changes) {
+asio::awaitable<Result<void>> NodeSettings::check_privileges(const std::vector<Parameter>& changes) {
     const auto role = co_await server_.get("query", "SELECT pg_catalog.quote_ident(current_user)");
     if (!role) co_return fail(role.error());
     role_ = role->single().value_or("");
 
+    const bool has_grants = server_.version() >= 150000;
+    std::string names;
+    for (const auto& change : changes) names += change.name + ",";
+    auto sql = fmt::format(
+        "SELECT string_agg(name, ', ') FROM pg_settings WHERE lower(name) = ANY (string_to_array('{}', ',')) AND NOT "
+        "{}",
+        names, has_grants ? "has_parameter_privilege(name, 'ALTER SYSTEM')" : "current_setting('is_superuser')::bool");
+    const auto found = co_await server_.get("read the privileges on", std::move(sql));
+    if (!found) co_return fail(found.error());
+    const auto denied = found->single();
+    uses_agent_ = denied.has_value();
+    if (!uses_agent_) co_return Result<void>{};
+
+    auto opened = co_await admin_.open();
+    if (opened || opened.error().code != ErrorCode::refused) co_return opened;
+    auto hint = opened.error().hint;
+    if (has_grants) hint += fmt::format("; or run: GRANT ALTER SYSTEM ON PARAMETER {} TO {}", *denied, role_);
+    co_return fail(fmt::format("could not set {} on {}: permission denied for role {}, and {}", *denied,
+                               server_.called(), role_, opened.error().what),
+                   hint);
+}
+
+asio::awaitable<Result<postgres::Table>> NodeSettings::run_privileged(std::string sql) {
+    if (uses_agent_) co_return co_await admin_.query(std::move(sql));
+
+    auto table = co_await server_.ask(std::move(sql));
+    if (table) co_return std::move(*table);
+    co_return fail(agent::statement_error(table.error()));
+}
+
+asio::awaitable<Result<void>> NodeSettings::prepare(const std::vector<Parameter>& changes) {
     if (auto valid = co_await check_files(); !valid) co_return valid;
     for (const auto& change : changes)
         if (auto recorded = co_await record_original(change); !recorded) co_return recorded;
@@ -85,8 +120,9 @@ asio::awaitable<Result<void>> NodeSettings::check_files() {
 
 asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& change) {
     auto sql = fmt::format(original_sql, postgres::Session::quote_literal(change.name));
-    const auto found = co_await server_.get("read the settings of", std::move(sql));
-    if (!found) co_return fail(found.error());
+    // A rollback writes these values, so they must come from an authenticated source too.
+    const auto found = co_await run_privileged(std::move(sql));
+    if (!found) co_return failed_to(fmt::format("set {} on {}", change.name, server_.called()), found.error());
     const auto operation = fmt::format("cannot set {} on {}: ", change.name, server_.called());
     if (found->rows.empty())
         co_return fail(ErrorCode::usage, operation + "unrecognized configuration parameter",
@@ -117,13 +153,9 @@ asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& cha
 
 asio::awaitable<Result<void>> NodeSettings::apply(const Parameter& change) {
     auto sql = set_statement(change).value();
-    const auto written = co_await server_.ask(std::move(sql));
-    // Without an answer, the statement may have been executed.
-    originals_.at(change.name).changed = written || written.error().reach != Reach::accepting;
-    if (!written)
-        co_return fail(server::to_error(
-            written.error(), fmt::format("could not set {} on {}", change.name, server_.called()), server_.version(),
-            fmt::format("GRANT ALTER SYSTEM ON PARAMETER {} TO {}", change.name, role_)));
+    const auto written = co_await run_privileged(std::move(sql));
+    originals_.at(change.name).changed = written || written.error().code == ErrorCode::timeout;
+    if (!written) co_return failed_to(fmt::format("set {} on {}", change.name, server_.called()), written.error());
 
     if (auto reloaded = co_await reload(); !reloaded) co_return reloaded;
     auto login = co_await test_logins();
@@ -139,12 +171,12 @@ asio::awaitable<Result<void>> NodeSettings::undo(const std::vector<Parameter>& c
 
         // The server clears pending_restart only when it reads the running value from a file.
         if (!original.restore_running.empty()) {
-            const auto written = co_await server_.ask(original.restore_running);
+            const auto written = co_await run_privileged(original.restore_running);
             if (written) (void)co_await reload();
         }
-        auto restored = co_await server_.order("restore the settings of", original.restore_file);
-        if (restored) restored = co_await reload();
-        if (!restored) co_return restored;
+        const auto restored = co_await run_privileged(original.restore_file);
+        if (!restored) co_return failed_to("restore the settings of " + server_.called(), restored.error());
+        if (auto reloaded = co_await reload(); !reloaded) co_return reloaded;
         original.changed = false;
     }
     co_return Result<void>{};
@@ -157,21 +189,10 @@ std::string NodeSettings::pending_undo(const std::vector<Parameter>& changes) co
     return sql.empty() ? sql : sql + "SELECT pg_reload_conf();";
 }
 
-// The postmaster reads the files before it signals our backend, so every later login has the new values.
 asio::awaitable<Result<void>> NodeSettings::reload() {
-    const std::string load_time = "SELECT pg_catalog.date_part('epoch', pg_catalog.pg_conf_load_time())";
-    const auto before = co_await server_.get("reload", load_time + ", pg_catalog.pg_reload_conf()");
-    if (!before) co_return fail(before.error());
-
-    const SystemClock clock;
-    for (const auto deadline = clock.now() + timeout_; clock.now() < deadline;) {
-        co_await server::pause_for(20ms);
-        const auto after = co_await server_.get("reload", load_time);
-        if (!after) co_return fail(after.error());
-        if (after->single() != before->single()) co_return Result<void>{};
-    }
-    co_return fail(ErrorCode::timeout, server_.called() + " did not reload its configuration in time",
-                   "check the server log");
+    auto done = co_await server_.order("reload", "SELECT 1");  // reconnects after a restart
+    if (done) done = co_await agent::reload_and_wait(server_.session(), server_.called(), timeout_);
+    co_return done;
 }
 
 asio::awaitable<Result<void>> NodeSettings::test_logins() {

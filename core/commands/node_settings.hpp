@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "commands/admin_client.hpp"
 #include "commands/parameter.hpp"
 #include "commands/shared.hpp"
 #include "server/server_connection.hpp"
@@ -13,13 +14,16 @@ namespace pgcm::commands {
 // Its session stays open, so that it can undo a change that makes new logins fail.
 class NodeSettings {
   public:
-    NodeSettings(asio::any_io_executor executor, postgres::Resolver& resolver, const config::Config& config,
+    NodeSettings(const asio::any_io_executor& executor, postgres::Resolver& resolver, const config::Config& config,
                  const NodeName& node);
 
     // Rows of name, value and pending_restart.
     asio::awaitable<Result<postgres::Table>> read();
     asio::awaitable<Result<bool>> needs_restart();
 
+    // Opens a session with the node's agent if pgcm's role may not make these changes itself.
+    asio::awaitable<Result<void>> check_privileges(const std::vector<Parameter>& changes);
+    AdminClient& admin() { return admin_; }
     // Checks that these changes can take effect, and records how to undo them. Changes nothing.
     asio::awaitable<Result<void>> prepare(const std::vector<Parameter>& changes);
     // ALTER SYSTEM, a reload and a test login.
@@ -39,6 +43,8 @@ class NodeSettings {
         bool changed = false;
     };
 
+    // By the agent, if needed. Error: timeout, if the statement may have been executed.
+    asio::awaitable<Result<postgres::Table>> run_privileged(std::string sql);
     asio::awaitable<Result<void>> check_files();
     asio::awaitable<Result<void>> record_original(const Parameter& change);
     asio::awaitable<Result<void>> reload();
@@ -47,6 +53,8 @@ class NodeSettings {
     postgres::Resolver& resolver_;
     milliseconds timeout_;
     server::ServerConnection server_;
+    AdminClient admin_;
+    bool uses_agent_ = false;
     postgres::Conninfo remote_;               // as the other hosts connect
     std::vector<postgres::Conninfo> logins_;  // that worked before the change
     std::string role_;                        // quoted

@@ -6,6 +6,8 @@
 #include <csignal>
 #include <cstdlib>
 
+#include "agent/admin/key.hpp"
+#include "commands/deferred_settings.hpp"
 #include "commands/node_settings.hpp"
 #include "commands/restart.hpp"
 #include "monitor/observer.hpp"
@@ -43,14 +45,13 @@ class SettingsCommand {
 
         result_.report = {"settings", request_.dry_run, {}};
         co_await observer_.look(false);
-        if (auto found = find_nodes(observer_.view()); !found) co_return fail(found.error());
+        if (auto found = find_nodes(observer_.view(), *changes); !found) co_return fail(found.error());
         if (auto read = co_await compare(); !read) co_return fail(read.error());
         if (changes->empty()) co_return result_;
 
         if (request_.agree && !request_.dry_run)
             if (auto agreed = request_.agree(plan()); !agreed) co_return fail(agreed.error());
-        for (const auto& node : result_.nodes)
-            if (auto ready = co_await at(node).prepare(*changes); !ready) co_return fail(ready.error());
+        if (auto ready = co_await prepare(*changes); !ready) co_return fail(ready.error());
 
         auto sequence = in_order(*changes);
         if (auto done = co_await apply_all(sequence); !done) co_return fail(done.error());
@@ -63,7 +64,7 @@ class SettingsCommand {
         return nodes_.try_emplace(node, io_.get_executor(), observer_.resolver(), config_, node).first->second;
     }
 
-    Result<void> find_nodes(const View& view) {
+    Result<void> find_nodes(const View& view, const std::vector<Parameter>& changes) {
         const auto serving = primaries(view, cluster_system(view));
         if (serving.size() == 1) result_.nodes.push_back(serving.front()->node);
         for (const auto* node : view.servers())
@@ -73,13 +74,58 @@ class SettingsCommand {
 
         if (serving.size() > 1) return many_primaries();
         if (serving.empty()) return no_primary(view);
-        for (const auto* node : view.servers())
-            if (std::ranges::count(result_.nodes, node->node) == 0)
+        for (const auto* node : view.servers()) {
+            if (std::ranges::count(result_.nodes, node->node) > 0) continue;
+            if (const auto possible = check_deferral(changes); !possible)
                 return fail(ErrorCode::refused,
-                            fmt::format("cannot change settings on all nodes: {} is unavailable: {}", node->node.str(),
-                                        node->message),
+                            fmt::format("cannot change settings on all nodes: {} is unavailable: {}; {}",
+                                        node->node.str(), node->message, possible.error().what),
                             "pgcm status");
+            unavailable_.push_back(node->node);
+        }
         return {};
+    }
+
+    Result<void> check_deferral(const std::vector<Parameter>& changes) const {
+        if (request_.restarts) return fail("--restart needs all nodes");
+        if (const auto key = agent::read_admin_key(config_.state_dir); !key) return fail(key.error());
+        return check_deferrable(changes);
+    }
+
+    // Changes nothing.
+    asio::awaitable<Result<void>> prepare(const std::vector<Parameter>& changes) {
+        for (const auto& node : result_.nodes)
+            if (auto allowed = co_await at(node).check_privileges(changes); !allowed) co_return allowed;
+        for (const auto& node : result_.nodes)
+            if (auto ready = co_await at(node).prepare(changes); !ready) co_return ready;
+
+        const auto& primary = result_.nodes.front();
+        bool defers = !unavailable_.empty();
+        if (!defers && agent::read_admin_key(config_.state_dir)) {
+            server::ServerConnection tables(io_.get_executor(), observer_.resolver(), schema_conninfo(config_, primary),
+                                            primary.str(), config_.command_timeout);
+            defers = co_await were_deferred(tables, changes);
+        }
+        if (!defers) co_return Result<void>{};
+
+        defer_sql_ = defer_sql(unavailable_, changes);
+        const auto ready = co_await at(primary).admin().authenticate();
+        if (!ready) co_return failed_to("store the changes on " + primary.str(), ready.error());
+        co_return ready;
+    }
+
+    asio::awaitable<Result<void>> store() {
+        const auto& primary = result_.nodes.front();
+        const auto stored = co_await at(primary).admin().query(defer_sql_);
+        if (!stored) co_return failed_to("store the changes on " + primary.str(), stored.error());
+        co_return Result<void>{};
+    }
+
+    std::string deferral_text() const {
+        std::string names;
+        for (const auto& node : unavailable_)
+            names += (names.empty() ? ", to be applied later on " : ", ") + node.str();
+        return names;
     }
 
     asio::awaitable<Result<void>> compare() {
@@ -108,6 +154,7 @@ class SettingsCommand {
     std::string plan() const {
         std::string text = "These settings will be changed on all nodes:";
         for (const auto& change : request_.changes) text += " " + change;
+        text += deferral_text();
         return text + (request_.restarts ? ". Servers will be restarted if needed, including the primary." : ".");
     }
 
@@ -151,6 +198,9 @@ class SettingsCommand {
             if (done && interrupted_) done = fail(ErrorCode::interrupted, "pgcm settings was interrupted");
             if (done) done = co_await apply(part);
         }
+        if (done && !defer_sql_.empty())
+            done =
+                co_await step("store", "store the changes in the cluster" + deferral_text(), [&] { return store(); });
         if (!done) co_await roll_back(sequence, done.error());
         co_return done;
     }
@@ -240,6 +290,8 @@ class SettingsCommand {
     bool interrupted_ = false;
     std::map<NodeName, NodeSettings> nodes_;
     std::map<std::string, std::string> on_primary_;
+    std::vector<NodeName> unavailable_;
+    std::string defer_sql_;  // empty: there is nothing to store
     Settings result_;
 };
 

@@ -1,0 +1,50 @@
+#pragma once
+// Sends requests to the AdminService of one node's agent, authenticated by this host's admin key.
+#include "agent/admin/channel.hpp"
+#include "agent/child_call.hpp"
+#include "commands/shared.hpp"
+
+namespace pgcm::commands {
+
+class AdminClient {
+  public:
+    AdminClient(asio::any_io_executor executor, postgres::Resolver& resolver, const config::Config& config,
+                NodeName node);
+
+    // Opens the session unless it is still open, and excludes other commands. An idle agent needs a few seconds to
+    // notice it, so open all clients before the first request.
+    asio::awaitable<Result<void>> open();
+    // Waits for the agent, and checks its key and its privileges.
+    asio::awaitable<Result<void>> authenticate();
+
+    // Error: timeout, if the agent may have executed the request.
+    template <class... Arguments>
+    asio::awaitable<Result<void>> order(const char* operation, const Arguments&... arguments) {
+        return order(agent::Fields{operation, arguments...});
+    }
+    asio::awaitable<Result<agent::Fields>> call(agent::Fields request);
+    // Runs one statement as a superuser in the database pgcm, and returns at most one row. Reconnects if needed.
+    asio::awaitable<Result<postgres::Table>> query(std::string sql);
+
+    const NodeName& node() const { return node_; }
+
+  private:
+    asio::awaitable<Result<void>> order(agent::Fields request);
+    asio::awaitable<Result<std::string>> next_message(milliseconds timeout);
+
+    const config::Config& config_;
+    NodeName node_;
+    agent::AdminChannel channel_;
+    std::string key_, last_message_;
+};
+
+// Adds the operation and its object to the cause.
+inline tl::unexpected<Error> failed_to(const std::string& operation, Error error) {
+    error.what = "could not " + operation + ": " + error.what;
+    return fail(std::move(error));
+}
+
+// A session of pgcm's role in the database that has the tables of `pgcm init`.
+postgres::Conninfo schema_conninfo(const config::Config& config, const NodeName& node);
+
+}  // namespace pgcm::commands
