@@ -2,6 +2,7 @@
 #include <cstdio>
 
 #include "exit.hpp"
+#include "hba.hpp"
 #include "options.hpp"
 #include "os/guard.hpp"
 #include "os/host.hpp"
@@ -65,6 +66,7 @@ int run(int argc, char** argv) {
         add_serve(app, options),    add_config(app, options),       add_history(app, options),
         add_witness(app, options),
     };
+    commands.push_back(add_hba(app, options));
     if (has_service_manager()) commands.push_back(add_service(app, options));
     try {
         app.parse(argc, argv);

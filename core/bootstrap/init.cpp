@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "agent/admin/key.hpp"
 #include "agent/admission.hpp"
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/host_settings.hpp"
@@ -297,8 +298,12 @@ class Init {
         const auto expiry = query_as_superuser(server_, fmt::format("SELECT now() + interval '{}'", invited_for));
         if (!expiry) return fail(expiry.error());
 
+        if (auto created = create_directory_for(server_, config_.state_dir); !created) return fail(created.error());
+        auto admin_key = agent::read_or_create_admin_key(config_.state_dir);
+        if (!admin_key) return admin_key;
+
         const Invitation invitation{config::with_members(toml_, *members), roles_.passwords, server_.version,
-                                    state_.system_identifier};
+                                    state_.system_identifier, *admin_key};
         auto admitted =
             change_admission(fmt::format("ALTER ROLE {} LOGIN PASSWORD {} VALID UNTIL {};\n"
                                          "DELETE FROM pgcm.invitation; INSERT INTO pgcm.invitation VALUES ({}, {});",

@@ -5,6 +5,7 @@
 #include <set>
 #include <thread>
 
+#include "agent/admin/key.hpp"
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
@@ -104,6 +105,9 @@ class Join {
             return server::with_detail(store_passwords(server_, cluster_.invitation.passwords, hosts_of(config_)), "");
         });
         steps.step("configuration", "write " + request_.config_file, [&] { return steps.write_configuration(toml_); });
+        steps.step("admin_key", "write " + agent::admin_key_path(config_.state_dir), [&] {
+            return server::with_detail(agent::store_admin_key(config_.state_dir, cluster_.invitation.admin_key), "");
+        });
     }
 
     void become_member() {
