@@ -21,6 +21,14 @@ EventState state_of(const Result<std::string>& done) {
 }  // namespace
 
 void Agent::begin(const failover::Output& output) {
+    if (options_.for_real() && output.turn) {
+        auto& unblocker = local_node_->replay_unblocker();
+        if (is_replay_urgent(*output.turn, config_.policy))
+            unblocker.start(io_.get_executor(), local_node_->site(observer_.resolver()), around_.log, stopping_);
+        else
+            unblocker.stop();
+    }
+
     if (options_.dry_run && output.turn) begin_dry_run(output.turn->decision.actions);
     if (output.begin && at_work_) {
         held_up_ = output.begin;

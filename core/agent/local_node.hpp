@@ -1,6 +1,7 @@
 #pragma once
 // The local node, made from the configuration, and what carries out decisions on it: for the agent and for commands.
 
+#include "agent/replay_unblocker.hpp"
 #include "config/config.hpp"
 #include "failover/failover.hpp"
 #include "server/operations.hpp"
@@ -55,6 +56,7 @@ class LocalNode {
 
     const config::Config& config() const { return config_; }
     server::DataDirectory& data() { return data_; }
+    ReplayUnblocker& replay_unblocker() { return replay_unblocker_; }
     // The local node's own slot on a primary. And those of other nodes: as primary it has them here, as standby it
     // drops them.
     std::string own_slot() const;
@@ -68,6 +70,7 @@ class LocalNode {
     Progress progress_;
     server::DataDirectory data_;
     server::LocalServer server_;
+    ReplayUnblocker replay_unblocker_;
 };
 
 }  // namespace pgcm::agent

@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <list>
+
 #include "agent/local_node.hpp"
 #include "agent/state_store.hpp"
 #include "commands/cluster_wait.hpp"
@@ -152,6 +154,7 @@ class SwitchoverCommand {
         auto target = peer(to_, config_.command_timeout);
         const auto prepared = co_await server::prepare_switchover(writer, target, to_, options_.lasts);
         if (!prepared) co_return fail(ended(prepared.error()));
+        co_await wait_for_other_standbys();
         last_write_ = clock_.now();
         request_.at = std::chrono::floor<milliseconds>(clock_.wall());
         request_.until = request_.at + options_.lasts;
@@ -174,6 +177,19 @@ class SwitchoverCommand {
         co_await wait_for_alerts_to_clear(config_, answer_.view);
         next("");
         co_return Result<void>{};
+    }
+
+    // With sync.strict the promotion and its first commit need other standbys too. One that fails here may not be
+    // among those, so that is no error.
+    asio::awaitable<void> wait_for_other_standbys() {
+        if (!config_.policy.sync_strict) co_return;
+        for (const auto& node : answer_.view.nodes) {
+            if (node.node == to_ || !accepts_as(Role::standby, node)) continue;
+            auto& standby =
+                others_.emplace_back(io_.get_executor(), observer_.resolver(), config_.reach(*config_.find(node.node)),
+                                     node.node.str(), config_.policy.probe_timeout);
+            (void)co_await server::wait_for_replay(standby, options_.lasts);
+        }
     }
 
     // What the old primary says of the request; empty once it is no accepting primary any more.
@@ -309,6 +325,7 @@ class SwitchoverCommand {
     const SwitchoverOptions& options_;
     SystemClock clock_;
     monitor::Observer observer_;
+    std::list<server::ServerConnection> others_;  // kept open, so that no new query blocks their replay
     CommandResult answer_;
     NodeName from_, to_;
     SwitchoverRequest request_;

@@ -306,15 +306,18 @@ Detail point_here(Site& site, ServerConnection& standby, const AdoptRequest& req
 // A standby has one walreceiver: the one that streams from there has taken the place of the old primary's.
 Done see_it_stream(Site& site, ServerConnection& standby, Address address, milliseconds patience) {
     const auto sql = fmt::format(
-        "SELECT FROM pg_catalog.pg_stat_wal_receiver WHERE status = 'streaming' AND sender_host = {} AND sender_port = "
-        "{}",
+        "SELECT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND sender_host = {}"
+        " AND sender_port = {}), pg_last_wal_replay_lsn()",
         postgres::Session::quote_literal(address.host), address.port);
     const auto& clock = site.server.data().clock();
-    const auto deadline = clock.now() + patience;
-    while (clock.now() < deadline) {
+    // The new walreceiver starts only after the WAL that was already received has been replayed.
+    StallTimer replay{clock, patience};
+    const auto deadline = clock.now() + std::max<milliseconds>(patience, 2s);
+    while (!replay.expired() && clock.now() < deadline) {
         const auto receiver = co_await standby.get("query the WAL receiver of", sql);
         if (!receiver) co_return fail(receiver.error());
-        if (!receiver->rows.empty()) co_return Result<void>{};
+        if (receiver->single() == "t") co_return Result<void>{};
+        replay.observe(receiver->rows.at(0).at(1).value_or(""));
         co_await pause_for(brief_pause);
     }
     co_return fail(ErrorCode::timeout, fmt::format("{} does not stream from {}", standby.called(), address.host));

@@ -7,34 +7,46 @@
 
 #include "os/clock.hpp"
 #include "server/operation_runner.hpp"
+#include "server/recovery_conflicts.hpp"
 #include "server/stall_timer.hpp"
 #include "server/wal_consumers.hpp"
 
 namespace pgcm::server {
-namespace {
 
-Done wait_for_small_replay_lag(ServerConnection& target, milliseconds timeout) {
-    constexpr std::int64_t small_lag = 16 << 20;
+Done wait_for_replay(ServerConnection& standby, milliseconds timeout) {
+    constexpr std::int64_t negligible_lag = 64 << 10, tolerable_lag = 16 << 20;
+    const auto sql = fmt::format(
+        "SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn(), EXISTS (SELECT FROM pg_stat_activity WHERE {})",
+        startup_in_conflict);
     const SystemClock clock;
     StallTimer timer{clock, timeout};
     auto lowest = std::numeric_limits<std::int64_t>::max();
-    while (!timer.expired()) {
-        const auto lag = co_await target.get("read the replay lag of",
-                                             "SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn()");
-        if (!lag) co_return fail(lag.error());
-        lowest = std::min<std::int64_t>(lowest, std::stoll(lag->single().value_or("0")));
-        if (lowest <= small_lag) co_return Result<void>{};
+    for (bool requested = false; !timer.expired();) {
+        const auto state = co_await standby.get("read the replay lag of", sql);
+        if (!state) co_return fail(state.error());
+        const std::int64_t lag = std::stoll(state->single().value_or("0"));
+        const bool blocked = state->rows.at(0).at(1) == "t";
+        lowest = std::min(lowest, lag);
         timer.observe(std::to_string(lowest));
-        co_await pause_for(100ms);
+
+        // Under heavy load, or with paused replay, the lag never becomes negligible.
+        const bool has_settled = lag <= tolerable_lag && timer.stalled_for() >= (requested ? timeout / 2 : 200ms);
+        if (!blocked && (lag <= negligible_lag || has_settled)) co_return Result<void>{};
+
+        if (blocked && !requested) {
+            const auto named = co_await standby.order("set application_name on",
+                                                      fmt::format("SET application_name = '{}'", catch_up_session));
+            if (!named) co_return named;
+            requested = true;
+        }
+        co_await pause_for(look_interval);
     }
     co_return fail(
         ErrorCode::timeout,
         fmt::format("the replay lag of {} is {} MB and has not decreased for {} ms; the primary was not stopped",
-                    target.called(), lowest >> 20, timeout.count()),
+                    standby.called(), lowest >> 20, timeout.count()),
         "on that standby, run SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'");
 }
-
-}  // namespace
 
 Detail prepare_switchover(ServerConnection& primary, ServerConnection& target, NodeName target_name,
                           milliseconds timeout) {
@@ -43,8 +55,7 @@ Detail prepare_switchover(ServerConnection& primary, ServerConnection& target, N
 
     // A switchover works without it, and the role may lack the privilege.
     (void)co_await checkpoint(primary);
-    if (const auto replayed = co_await wait_for_small_replay_lag(target, timeout); !replayed)
-        co_return fail(replayed.error());
+    if (const auto replayed = co_await wait_for_replay(target, timeout); !replayed) co_return fail(replayed.error());
 
     auto consumers = co_await other_wal_consumers(primary, target, std::move(target_name));
     if (!consumers) co_return fail(consumers.error());

@@ -5,6 +5,10 @@
 
 namespace pgcm::server {
 
+// Waits until the standby has nearly caught up in replay. If queries block that, its agent terminates them for as long
+// as the connection stays open. Error: timeout, if the replay lag does not shrink for `timeout`.
+asio::awaitable<Result<void>> wait_for_replay(ServerConnection& standby, milliseconds timeout);
+
 // Writes a checkpoint and waits until the target has nearly caught up in replay. Returns a note that names lagging WAL
 // consumers, if there are any. Error: timeout, if the replay lag does not shrink for `timeout`.
 asio::awaitable<Result<std::string>> prepare_switchover(ServerConnection& primary, ServerConnection& target,

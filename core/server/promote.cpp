@@ -8,6 +8,7 @@
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
 #include "server/operation_runner.hpp"
+#include "server/recovery_conflicts.hpp"
 #include "server/replay_progress.hpp"
 #include "server/slow_archive.hpp"
 
@@ -71,46 +72,20 @@ Detail ask_for_promotion(Site& site, ServerConnection& local, const PromoteReque
     co_return done;
 }
 
-// By max_standby_streaming_delay a query may hold the replay up for long, or for ever. There is no primary meanwhile.
-// How many sessions were ended, in words; nothing where the replay waits for none, or the right to end them is missing.
-// Not those of agents, whose transactions are short: one of them may hold this server's vote. Nor, for who is none,
-// those of superusers: the first would end the whole statement with an error.
-asio::awaitable<std::string> end_blocking_readers(ServerConnection& local) {
-    const std::string sql =
-        "SELECT count(pg_catalog.pg_terminate_backend(pid)) FROM pg_catalog.pg_stat_activity"
-        " WHERE backend_type = 'client backend' AND (xact_start < pg_catalog.now() - interval '500ms'"
-        // With track_activities = off, only its locks show that a session is in a transaction.
-        " OR state = 'disabled' AND usename <> current_user AND pid IN (SELECT pid FROM pg_catalog.pg_locks))"
-        " AND (SELECT own.rolsuper OR NOT theirs.rolsuper FROM pg_catalog.pg_roles own, pg_catalog.pg_roles theirs"
-        " WHERE own.rolname = current_user AND theirs.oid = usesysid)"
-        " AND EXISTS (SELECT FROM pg_catalog.pg_stat_activity s WHERE s.backend_type = 'startup'"
-        " AND (s.wait_event_type IN ('Lock', 'BufferPin') OR s.wait_event LIKE 'RecoveryConflict%'))";
-    const auto ended = co_await local.ask(sql);
-    const auto count = ended ? ended->single().value_or("0") : "0";
-    if (count == "0") co_return "";
-    co_return fmt::format("; sessions terminated for blocking replay: {}", count);
-}
-
 // As long as the replay gets on: all WAL that is there is replayed first, which may take long after a lag.
 Detail wait_for_promotion(Site& site, ServerConnection& local) {
-    constexpr milliseconds patience_with_readers = 1s;
-    const auto& clock = site.server.data().clock();
     ReplayProgress progress{site, local, site.command_timeout};
-    auto readers_until = clock.now() + patience_with_readers;
-    std::string last = "it is still in recovery", reached, ended;
+    ConflictResolver conflicts{site, local};
+    std::string last = "it is still in recovery";
     while (!progress.stalled()) {
-        if (clock.now() >= readers_until) {
-            ended += co_await end_blocking_readers(local);
-            readers_until = clock.now() + patience_with_readers;
+        const auto still = co_await local.ask("SELECT pg_catalog.pg_is_in_recovery()");
+        if (still && still->single() == "f") {
+            if (conflicts.terminated() == 0) co_return "it is out of recovery";
+            co_return fmt::format("it is out of recovery; sessions terminated for blocking replay: {}",
+                                  conflicts.terminated());
         }
-        const auto still =
-            co_await local.ask("SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.pg_last_wal_replay_lsn()");
-        if (still && still->single() == "f") co_return "it is out of recovery" + ended;
         if (!still) last = to_error(still.error(), "the server answered").what;
-        if (const auto replayed = still ? still->rows.at(0).at(1).value_or("") : ""; replayed != reached) {
-            reached = replayed;
-            readers_until = clock.now() + patience_with_readers;
-        }
+        if (still) co_await conflicts.poll();
         if (still) co_await progress.update();
         co_await pause_for(brief_pause);
     }
