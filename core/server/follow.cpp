@@ -324,18 +324,42 @@ Done see_it_stream(Site& site, ServerConnection& standby, Address address, milli
 }
 
 // Who the standby logs in as stays: the old upstream let it in.
-Detail turn(Site& site, ServerConnection& local, const FollowRequest& request) {
-    constexpr milliseconds patience = 500ms;  // nobody is promoted meanwhile
-    const auto set = co_await local.get("read the upstream of",
-                                        "SELECT setting FROM pg_catalog.pg_settings WHERE name = 'primary_conninfo'");
+asio::awaitable<Result<Conninfo>> write_upstream(Site& site, ServerConnection& local, const FollowRequest& request) {
+    const auto set = co_await local.get(
+        "read the upstream of", "SELECT current_setting('primary_conninfo'), current_setting('primary_slot_name')");
     if (!set) co_return fail(set.error());
     const auto current = Conninfo::parse(set->single().value_or("")).value_or(Conninfo{});
-    const auto wanted = replication_conninfo(current, request.upstream, "", site.node);
-    const Parameters changed{{"primary_slot_name", request.slot}, {"primary_conninfo", wanted.str()}};
-    auto done = co_await alter_and_reload(local.session(), changed, site.command_timeout);
-    const auto address = wanted.addresses().front();
+    auto wanted = replication_conninfo(current, request.upstream, "", site.node);
+
+    Parameters changed;  // each takes several fsyncs
+    if (set->rows.at(0).at(1) != request.slot) changed.emplace_back("primary_slot_name", request.slot);
+    changed.emplace_back("primary_conninfo", wanted.str());
+    const auto written = co_await alter_system(local.session(), changed, site.command_timeout);
+    if (!written) co_return fail(written.error());
+    co_return wanted;
+}
+
+Detail provide_slot_if_used(ServerConnection& upstream, std::string slot) {
+    if (slot.empty()) co_return "";
+    co_return co_await provide_slot(upstream, std::move(slot));
+}
+
+Detail turn(Site& site, ServerConnection& local, ServerConnection& candidate, const FollowRequest& request) {
+    using namespace asio::experimental::awaitable_operators;
+    constexpr milliseconds patience = 500ms;  // nobody is promoted meanwhile
+    // Both precede the reload: a walreceiver that finds no slot retries only after wal_retrieve_retry_interval.
+    auto provided = provide_slot_if_used(candidate, request.slot);
+    auto written = write_upstream(site, local, request);
+    const auto both = co_await (std::move(provided) && std::move(written));
+    const auto& slot = std::get<0>(both);
+    const auto& wanted = std::get<1>(both);
+    if (!wanted) co_return fail(wanted.error());
+
+    auto done = co_await reload(local.session(), site.command_timeout);
+    if (!slot) co_return slot;
+    const auto address = wanted->addresses().front();
     if (done) done = co_await see_it_stream(site, local, address, patience);
-    co_return with_detail(done, wanted.masked());
+    co_return with_detail(done, wanted->masked());
 }
 
 }  // namespace
@@ -351,15 +375,8 @@ asio::awaitable<Result<OperationReport>> turn_to(Site& site, FollowRequest reque
     ServerConnection local{executor, site};
     ServerConnection candidate{executor, site.resolver, request.upstream, "the candidate " + request.to.str(),
                                site.command_timeout};
-    auto done = co_await runner.step("primary_conninfo", "point it at " + request.to.str(), [&]() -> Detail {
-        if (request.slot.empty()) co_return co_await turn(site, local, request);
-        // Until it is needed the slot is there; else the walreceiver tries again.
-        using namespace asio::experimental::awaitable_operators;
-        auto slot = provide_slot(candidate, request.slot);
-        auto turned = turn(site, local, request);
-        const auto both = co_await (std::move(slot) && std::move(turned));
-        co_return std::get<0>(both) ? std::get<1>(both) : std::get<0>(both);
-    });
+    auto done = co_await runner.step("primary_conninfo", "point it at " + request.to.str(),
+                                     [&] { return turn(site, local, candidate, request); });
     co_return co_await runner.finish(std::move(done));
 }
 
