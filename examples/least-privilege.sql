@@ -61,10 +61,11 @@ GRANT pg_monitor TO pgcm;
 -- Agents exchange their status through pg_stat_activity.query.
 ALTER ROLE pgcm SET track_activities = on;
 
--- To promote the server, to reload a changed setting, and to resume a paused replay.
-GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_reload_conf(), pg_wal_replay_resume() TO pgcm;
+-- To promote the server, to reload a changed setting, to resume a paused replay, and to shorten a switchover.
+GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_reload_conf(), pg_wal_replay_resume(),
+    pg_switch_wal() TO pgcm;
 
--- To end queries that delay the promotion of a standby. Queries of superusers cannot be ended with this.
+-- To end queries that delay a change of primary, where the agent cannot signal the server's processes.
 GRANT pg_signal_backend TO pgcm;
 
 -- pg_rewind reads the files of the primary with these functions.

@@ -78,8 +78,37 @@ class HandOver {
         if (wanted) upstream_ = Upstream{wanted->str(), request_.slot};
     }
 
+    // The other standbys fetch the last segment from its start twice during the outage, once for each timeline. Beyond
+    // a third of it, padding the rest is less to send. With archiving, the shutdown switches the segment itself.
+    asio::awaitable<void> switch_segment() {
+        const auto worthwhile = co_await local_.ask(
+            "SELECT (pg_current_wal_lsn() - '0/0') % bytes_per_wal_segment > bytes_per_wal_segment / 3"
+            " AND current_setting('archive_mode') = 'off' AND (SELECT count(*) > 1 FROM pg_stat_replication)"
+            " AND has_function_privilege('pg_switch_wal()', 'EXECUTE') FROM pg_control_init()");
+        if (!worthwhile || worthwhile->single() != "t") co_return;
+        const auto switched = co_await local_.ask("SELECT pg_switch_wal(), pg_current_wal_flush_lsn()");
+        if (!switched) co_return;
+
+        // The second round covers what was written meanwhile, for which the standbys may have to create a segment.
+        const auto& clock = site_.server.data().clock();
+        const auto deadline = clock.now() + request_.patience / 10;
+        auto awaited = switched->rows.at(0).at(1).value_or("0/0");
+        for (int rounds = 2; rounds > 0 && clock.now() < deadline;) {
+            co_await pause_for(look_interval);
+            const auto sql =
+                fmt::format("SELECT bool_and(flush_lsn >= {}), pg_current_wal_flush_lsn() FROM pg_stat_replication",
+                            postgres::Session::quote_literal(awaited));
+            const auto confirmed = co_await local_.ask(sql);
+            if (!confirmed) co_return;
+            if (confirmed->single() == "f") continue;
+            awaited = confirmed->rows.at(0).at(1).value_or("0/0");
+            --rounds;
+        }
+    }
+
     Detail stop() {
         const auto consumers = co_await other_wal_consumers(local_, target_, request_.to);
+        co_await switch_segment();
         // The request may be given up until here, and not be begun too late.
         if (request_.allowed && !request_.allowed())
             co_return fail(ErrorCode::refused, "the switchover request or the lease has expired");
