@@ -209,8 +209,10 @@ void Failover::say(const Word& word, BootTime now, Output& out) {
     if (word == said_) return;
     const auto before = std::exchange(said_, word);
     remark_ = remark_of(policy_, word);
-    if (word.misses != before.misses || word.promoting != before.promoting || word.promise != before.promise)
-        look(now, out);
+    const auto news = [](const Word& status) {
+        return std::tuple{status.misses, status.promoting, status.promise, status.reached.has_value()};
+    };
+    if (news(word) != news(before)) look(now, out);
 }
 
 // What an action will make of the WAL is on disk before it begins: else the next agent would take it for that of an

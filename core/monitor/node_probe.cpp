@@ -362,7 +362,7 @@ asio::awaitable<void> NodeProbe::watch(ScanSchedule scans, std::function<void(bo
 
 // Each answer costs a server that starts or stops a process: the longer it takes, the less often it is asked.
 asio::awaitable<void> NodeProbe::spare_server() {
-    const nanoseconds least = target_.local ? 0ms : 100ms;
+    const nanoseconds least = target_.local ? 0ms : 20ms;
     const auto next = latest_.asked_at + std::clamp<nanoseconds>((latest_.asked_at - rejecting_since_) / 4, least, 1s);
     while (latest_.reach == Reach::rejecting && clock_.now() < next) {
         tick_.expires_after(next - clock_.now());
