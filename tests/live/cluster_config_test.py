@@ -50,8 +50,8 @@ class ClusterConfig(DefaultCluster):
                 self.assertIn(message, error)
                 self.assertNotRegex(error, "hunter2|members.json")
         self.assertTrue(self.config("set", "sync.strict=true", "--dry-run").expect(0).json["dry_run"])
-        self.assertIn("pgcm config set cluster.durability=auto",
-                      self.cluster.pgcm(self.primary, "init", "--yes", "--durability", "auto").expect(2).err)
+        repeated = self.cluster.pgcm(self.primary, "init", "--yes", "--durability", "auto", *self.primary.options)
+        self.assertIn("pgcm config set cluster.durability=auto", repeated.expect(2).err)
         self.cluster.init(self.primary)
         self.assertEqual(self.primary.value(stored), before)
         self.assertEqual(self.value_and_source(self.primary, "sync.strict"), (False, "default"))
@@ -79,14 +79,14 @@ class ClusterConfig(DefaultCluster):
         self.assertEqual(self.value_and_source(node, key), ("50s", "cluster"))
         overridden = [one for one in self.findings(node) if one["code"] == "file_overridden"]
         self.assertEqual([one["subject"] for one in overridden], ["witness", key])
-        self.assertRegex(node.log(), f"warn.*{key}: the file has .*40s.*50s")
-        self.assertRegex(node.log(), "warn.*witness: .*pgcm witness add w CONNINFO")
 
         self.config("unset", key).expect(0)
         self.assertEqual(self.value_and_source(node, key), ("40s", "file"))
         self.assertEqual(self.value_and_source(self.primary, key), ("30s", "default"))
         node.toml.write_text(original)
         node.agent.send_signal(signal.SIGHUP)
+        self.assertRegex(node.log(), f"warn.*{key}: the file has .*40s.*50s")
+        self.assertRegex(node.log(), "warn.*witness: .*pgcm witness add w CONNINFO")
 
     def test_4_a_new_node_gets_the_keys_but_its_file_does_not(self):
         self.config("set", "sync.strict=true").expect(0)

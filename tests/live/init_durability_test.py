@@ -13,7 +13,8 @@ class Durability(DefaultCluster):
         until(f"the names {names!r}", lambda: self.primary.value("SHOW synchronous_standby_names") == names)
         guarantee = self.cluster.status()["guarantee"]
         self.assertIn(text, guarantee["text"])
-        repeated = self.cluster.pgcm(self.primary, "init", "--yes", "--json", "--durability", self.durability).expect(0)
+        repeated = self.cluster.pgcm(self.primary, "init", "--yes", "--json", "--durability", self.durability,
+                                     *self.primary.options).expect(0)
         line, = (line for line in repeated.err.splitlines() if "pgcm.guarantee/1" in line)
         self.assertEqual(json.loads(line)["guarantee"], guarantee)
 
