@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "postgres/role_settings.hpp"
+#include "postgres/witness_record.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -129,10 +130,11 @@ std::string look(const VoterTerms& terms) {
         "(extract(epoch FROM clock_timestamp()) * 1000000)::int8 AS clock, "
         "(SELECT max(k.key) FROM k JOIN h USING (pid) WHERE k.classid = '{}') AS told, "
         "(SELECT pid FROM h WHERE NOT mine) AS holder_pid, (SELECT state_change::text FROM h WHERE NOT mine) AS since, "
-        "split_part(({}), ' ', 1) AS members",
+        "split_part(coalesce(({}), ({})), ' ', 1) AS members",
         locks_sql(terms), oid_of(keys.lease_class), postgres::lease_object, oid_of(keys.term_class),
         oid_of(keys.favour_class), oid_of(postgres::favour_key(terms.self)), oid_of(keys.term_class),
-        oid_of(keys.told_class), postgres::read_setting(postgres::members_setting));
+        oid_of(keys.told_class), postgres::read_setting(postgres::members_setting),
+        postgres::WitnessRecord{terms.cluster}.read_version());
 }
 
 template <class T>
