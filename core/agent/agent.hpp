@@ -122,18 +122,18 @@ class Agent {
     std::vector<Action> told_dry_run_;  // what a dry run has told that it would do
     bool stopping_ = false;
     bool stop_when_idle_ = false;
-    std::optional<BootTime> members_asked_at_;    // of the server that knows a newer list
-    failover::LeaseRecord initial_lease_;         // under failover.quorum = "any"
-    bool ticked_ = false;                         // it has lived for a scan_period
-    bool at_work_ = false;                        // one piece of work other than a fence is carried out
-    std::optional<failover::ActionEnded> ended_;  // what came of the last action
-    std::optional<Action> held_up_;               // to begin, but for other work that was begun before
-    bool abandoned_ = false;                      // by a fence, which may be over before it has come to its end
-    int working_ = 0;                             // coroutines that carry something out, fences among them
-    bool unfinished_ = false;                     // an operation was broken off: by a kill, a fence, a failure
-    BootTime finish_from_{};                      // to be ended from then on
-    milliseconds finish_pause_{1s};               // after the next failure of that
-    std::optional<OperationFile> under_way_;      // what the disk said of it, or of the one that runs, when last asked
+    std::optional<BootTime> members_asked_at_;                 // of the server that knows a newer list
+    failover::LeaseRecord initial_lease_ = around_.inherited;  // under failover.quorum = "any"
+    bool ticked_ = false;                                      // it has lived for a scan_period
+    bool at_work_ = false;                                     // one piece of work other than a fence is carried out
+    std::optional<failover::ActionEnded> ended_;               // what came of the last action
+    std::optional<Action> held_up_;                            // to begin, but for other work that was begun before
+    bool abandoned_ = false;                  // by a fence, which may be over before it has come to its end
+    int working_ = 0;                         // coroutines that carry something out, fences among them
+    bool unfinished_ = false;                 // an operation was broken off: by a kill, a fence, a failure
+    BootTime finish_from_{};                  // to be ended from then on
+    milliseconds finish_pause_{1s};           // after the next failure of that
+    std::optional<OperationFile> under_way_;  // what the disk said of it, or of the one that runs, when last asked
 };
 
 // `pgcm watch` and `pgcm serve` from start to end: locks, signals, threads, the agent and its replacement on SIGHUP.

@@ -134,9 +134,8 @@ std::optional<LeaseRecord> initial_lease(const View& view, const State& state, c
 
 LeaseRecord by_new_list(LeaseRecord record, const Policy& before, const Policy& after) {
     // The initial lease assumes that all agents get their lock delay from a new membership version.
-    const bool starts_lease =
-        after.quorum == Quorum::majority && after.members > before.members && after.lease_ttl >= before.lease_ttl;
-    if (before.quorum == Quorum::any && !starts_lease) return {};
+    const bool lock_delay_covers_it = after.members > before.members && after.lease_ttl >= before.lease_ttl;
+    if (before.quorum == Quorum::any && !lock_delay_covers_it) return {};
 
     const auto voters = before.voter_names();
     auto added = after.voter_names();
