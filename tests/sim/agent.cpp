@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "failover/decide.hpp"
-#include "failover/members.hpp"
+#include "failover/membership/members.hpp"
 #include "failover/update_state.hpp"
 #include "observe.hpp"
 #include "output/document.hpp"
@@ -44,6 +44,21 @@ Policy policy_of(const Setting& s, int local, const Members& members) {
     policy.sync_mode = s.sync;
     policy.sync_strict = s.strict;
     policy.sync_count = s.sync_count_of(local);
+    if (const auto& rules = members.rules) {
+        policy.sync_mode = rules->sync.mode;
+        policy.sync_count = rules->sync.count;
+        policy.sync_strict = rules->sync.strict;
+        if (s.reconfigured == Reconfigured::durability) {
+            policy.sync_strict = members.counted.size() >= 3;
+            policy.sync_mode = policy.sync_strict ? SyncMode::quorum : SyncMode::automatic;
+        }
+        policy.sync_elsewhere = rules->elsewhere;
+        for (auto& node : policy.nodes) node.site = std::to_string(node.name.str()[0] % 2);
+        policy.sync_degrade_after = 300ms;  // an isolated primary acknowledges commits before its lease ends
+        policy.lease_ttl = rules->ttl;
+        policy.quorum = rules->quorum;
+    }
+    if (members.transition) members.transition->apply_to(policy);
     return policy;
 }
 
@@ -120,7 +135,8 @@ void Agent::start() {
     looking_at_host_ = fencing_ = at_work_ = false;
     gave_word_to_.reset();
     handing_over_.reset();
-    world_.host(node_).guard.lives = world_.setting.quorum == Quorum::majority;
+    world_.host(node_).guard.lives = failover_->policy().quorum == Quorum::majority;
+    initial_lease_ = {};
     look_at_host();
     tick();
     beat();
@@ -213,7 +229,9 @@ void Agent::tell(const failover::Turn& turn) {
     if (world_.telling) think(turn);
     if (world_.dice.chance(0.003)) check_repeatable(turn);
     world_.judged(node_, turn.view, turn.decision);
-    if (!world_.setting.outside.empty()) look_for_members(turn.view);
+    if (members_.rules && lease() == nullptr)
+        initial_lease_ = failover::initial_lease(turn.view, turn.state, failover_->policy()).value_or(initial_lease_);
+    if (!world_.setting.outside.empty() || members_.rules) look_for_members(turn.view);
 }
 
 void Agent::look_for_members(const View& seen) {
@@ -242,6 +260,7 @@ void Agent::adopt_members() {
     world_.note(node_name(node_).str() + " works by the list " + to_string(disk.members.edition) + " " +
                 disk.members.nodes);
     const int node = node_;
+    if (lease() == nullptr) disk.record = initial_lease_;
     disk.record =
         failover::by_new_list(disk.record, failover_->policy(), policy_of(world_.setting, node_, disk.members));
     kill();

@@ -147,6 +147,7 @@ class Agent {
     View view_;                // what they showed
     View shown_;               // of members alone
     Members members_;
+    failover::LeaseRecord initial_lease_;
     std::vector<int> voters_;  // as Failover counts them
     bool reads_members_ = false;
     bool looking_at_host_ = false;

@@ -208,7 +208,7 @@ void World::voted(int voter, int agent, Term promised, bool newly, Time asked) {
         }
         // Of a voter that has just become one nobody else can have a vote.
         const bool untouched =
-            !setting.outside.empty() &&
+            (!setting.outside.empty() || setting.quorum == Quorum::any) &&
             std::none_of(there.backed_at.begin(), there.backed_at.end(), [&](const Time& other) {
                 return &other != &there.backed_at[at] && schedule.now() < other + longest * 101 / 100;
             });

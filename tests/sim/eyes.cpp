@@ -1,5 +1,6 @@
 // What an agent sees of the servers and of its own host, with the time that takes.
 #include "agent.hpp"
+#include "failover/membership/change_checks.hpp"
 #include "observe.hpp"
 
 namespace pgcm::sim {
@@ -42,7 +43,7 @@ void Agent::probe(std::size_t target) {
     const auto seen = std::make_shared<Observation>();
     call(
         to,
-        [this, to, seen, remark = failover_->remark()](Server& server) {
+        [this, to, seen, remark = failover::with_protocol_version(failover_->remark())](Server& server) {
             const auto self = static_cast<std::size_t>(node_);
             if (!server.looks[self] && world_.host(to).crowded) return Came::rejected;
             server.looks[self] = true;

@@ -196,6 +196,8 @@ Options parse(const std::vector<std::string>& words) {
             options.kind = Worlds::timers;
         else if (*word == "--growing")
             options.kind = Worlds::growing;
+        else if (*word == "--reconfigured")
+            options.kind = Worlds::reconfigured;
         else if (*word == "--calm")
             options.kind = Worlds::calm;
         else if (*word == "--search")

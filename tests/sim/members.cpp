@@ -1,17 +1,16 @@
-// pgcm join and pgcm remove, as people run them: the steps of commands/members.cpp, with the time they take and the
-// ways they go wrong.
-#include "failover/members.hpp"
+// Runs failover::MembershipChange as commands/members.cpp does, with the time that takes and the ways it goes wrong.
+#include "failover/membership/members.hpp"
 
 #include <algorithm>
 
 #include "agent.hpp"
-#include "failover/sync_names.hpp"
+#include "failover/membership/change.hpp"
 #include "observe.hpp"
 
 namespace pgcm::sim {
 namespace {
 
-constexpr Time between_looks = 200ms, patience = 10s;
+constexpr milliseconds between_looks = 200ms, patience = 10s;
 
 void erase(std::string& nodes, int node) {
     std::erase(nodes, static_cast<char>('a' + node));
@@ -23,6 +22,43 @@ void add(std::string& nodes, int node) {
     std::sort(nodes.begin(), nodes.end());
 }
 
+int number_of_member(const NodeName& name) {
+    return name.str()[0] - 'a';
+}
+
+// Without the temporary edits of an interrupted change.
+Members intended(Members members) {
+    if (const auto unfinished = std::exchange(members.transition, std::nullopt))
+        for (const auto& name : unfinished->asynchronous) add(members.counted, number_of_member(name));
+    return members;
+}
+
+Members with_node(Members members, int node, bool present) {
+    for (auto* nodes : {&members.nodes, &members.counted}) (present ? add : erase)(*nodes, node);
+    return members;
+}
+
+Members with_rule_switched(Members members, RuleChange change, const Setting& setting) {
+    auto& [sync, elsewhere, ttl, quorum] = *members.rules;
+    switch (change) {
+        case RuleChange::strict: sync.strict = !sync.strict; break;
+        case RuleChange::count: sync.count = 3 - sync.count; break;
+        case RuleChange::mode:
+            sync.mode = sync.mode == SyncMode::quorum ? SyncMode::automatic : SyncMode::quorum;
+            break;
+        case RuleChange::elsewhere: elsewhere = !elsewhere; break;
+        case RuleChange::ttl: ttl = ttl == setting.ttl ? setting.ttl_of(0) : setting.ttl; break;
+        case RuleChange::quorum: quorum = quorum == Quorum::any ? Quorum::majority : Quorum::any; break;
+    }
+    return members;
+}
+
+// As the validation of the configuration requires.
+bool has_enough_standbys(const Members& members) {
+    const auto nodes = std::ssize(members.nodes);
+    return !members.rules || members.rules->sync.count <= (members.rules->elsewhere ? nodes / 2 : nodes - 1);
+}
+
 }  // namespace
 
 Members first_members(const Setting& setting) {
@@ -30,21 +66,39 @@ Members first_members(const Setting& setting) {
     for (int node = 0; node < setting.nodes; ++node)
         if (!Setting::has(setting.outside, node)) add(members.nodes, node);
     members.counted = members.nodes;
+    if (setting.reconfigured != Reconfigured::nothing)
+        members.rules = {{setting.sync, 1, setting.strict}, false, setting.ttl, setting.quorum};
     return members;
 }
 
 struct World::Change {
+    Fault order;
     int host = 0, node = 0;  // where the command runs, and who comes or goes
     bool adds = false;
-    bool written_anew = false;  // the list in force, by this primary
-    Members list;               // as the command knows it
+    bool killed = false;
+    Members list;  // the newest version
+    Members original, target;
     int primary = 0;
-    unsigned life = 0;              // of the primary: with it the command's session ends
-    std::vector<Members> wanted;    // one list after the other
-    std::optional<BootTime> since;  // nothing has spoken against the next one
-    BootTime until{};
-    std::optional<std::size_t> from;  // of the WAL: what the node is not needed for any more
-    Policy policy(const World& world) const { return policy_of(world.setting, host, list); }
+    unsigned life = 0;  // of the primary: with it the command's session ends
+    std::optional<failover::MembershipChange> machine;
+
+    Policy policy(const World& world) const {
+        auto plain = list;
+        plain.transition.reset();
+        return policy_of(world.setting, host, plain);
+    }
+
+    Members version(const failover::MembershipChange::Store& store) const {
+        using Base = failover::MembersVersion::Base;
+        const auto& [base, transition, proposes_witness] = store.version;
+        auto members = base == Base::stored ? list : base == Base::target ? target : original;
+        members.edition = store.edition;
+        if (!transition) return members;
+
+        members.transition = transition;
+        for (const auto& name : transition->asynchronous) erase(members.counted, number_of_member(name));
+        return members;
+    }
 };
 
 const Members& World::members_at(const Server& s) const {
@@ -66,129 +120,151 @@ void World::at_command(const Changing& change, Time delay, std::function<void(co
 }
 
 bool World::strike_members(const Fault& fault, int node) {
-    if (fault.kind != FaultKind::change_members) return false;
-    auto change = std::make_shared<Change>();
-    change->host = node;
-    change->node = fault.other;
-    if (node >= nodes() || !host(node).on || host(node).paused > 0 || host(node).lost) return true;
-    change->list = agents[static_cast<std::size_t>(node)]->disk.members;
-    const auto seen = look_around(*this, node, change->list);
-    if (const auto* newest = failover::newest_list(seen, change->policy(*this)))
-        change->list = members_at(server(newest->node.str()[0] - 'a'));
-    const auto view = look_around(*this, node, change->list);
-    int serving = -1;
-    for (const auto& one : view.nodes)
-        if (accepts_as(Role::primary, one)) serving = serving < 0 ? one.node.str()[0] - 'a' : nodes();
-    change->adds = !change->list.has(change->node);
-    if (serving < 0 || serving == nodes() || serving == change->node) return true;
-    if (!change->adds && (voters(change->list) <= 3 || change->list.nodes.size() <= 2)) return true;
-    const auto before = turns_[serving].lock();
-    if (before && before->life == server(serving).life) return true;  // busy
-    turns_[serving] = change;
-    change->primary = serving;
-    change->life = server(serving).life;
-    change->until = boot(node) + patience;
-    note("by hand " + name_of_host(node) + (change->adds ? " adds " : " removes ") + name_of_host(change->node));
-    if (change->adds)
+    if (fault.kind == FaultKind::kill_command)
+        kill_change(fault.lasts);
+    else if (fault.kind == FaultKind::change_members || fault.kind == FaultKind::change_rules)
+        start_change(fault, node, std::nullopt);
+    else
+        return false;
+    return true;
+}
+
+void World::kill_change(Time repeat_after) {
+    for (const auto& [primary, holder] : turns_) {
+        const auto change = holder.lock();
+        if (!change) continue;
+        change->killed = true;
+        schedule.after(repeat_after, [this, order = change->order, node = change->host, target = change->target] {
+            if (!healed_) start_change(order, node, target);
+        });
+    }
+}
+
+// `interrupted` is the target of the same command, when it is run again.
+void World::start_change(const Fault& fault, int node, const std::optional<Members>& interrupted) {
+    if (node >= nodes() || !host(node).on || host(node).paused > 0 || host(node).lost) return;
+    const auto change = std::make_shared<Change>();
+    auto& c = *change;
+    c.order = fault;
+    c.host = node;
+    c.node = fault.other;
+    c.list = agents[static_cast<std::size_t>(node)]->disk.members;
+    const auto seen = look_around(*this, node, c.list);
+    if (const auto* newest = failover::newest_list(seen, c.policy(*this)))
+        c.list = members_at(server(number_of_member(newest->node)));
+
+    c.original = intended(c.list);
+    const bool changes_nodes = fault.kind == FaultKind::change_members;
+    if (changes_nodes) {
+        c.adds = interrupted ? interrupted->has(c.node) : !c.list.has(c.node);
+        c.target = with_node(c.original, c.node, c.adds);
+        if (!c.adds && (voters(c.target) < 3 || c.target.nodes.size() < 2)) return;
+    } else {
+        c.target = with_rule_switched(c.original, static_cast<RuleChange>(fault.other), setting);
+        if (interrupted) c.target.rules = interrupted->rules;
+    }
+
+    const auto view = look_around(*this, node, c.list);
+    const auto serving = primaries(view, the_system);
+    if (serving.size() != 1 || !has_enough_standbys(c.target)) return;
+    c.primary = number_of_member(serving.front()->node);
+    c.life = server(c.primary).life;
+    if (changes_nodes && c.primary == c.node) return;
+    if (const auto other = turns_[c.primary].lock(); other && other->life == c.life) return;  // busy
+    turns_[c.primary] = change;
+
+    c.machine.emplace(failover::ChangeRequest{.current = c.policy(*this),
+                                              .target = policy_of(setting, node, c.target),
+                                              .primary = node_name(c.primary),
+                                              .unfinished = c.list.transition,
+                                              .needs_upgraded_agents = !changes_nodes,
+                                              .drops_slot = changes_nodes && !c.adds,
+                                              .timeout = patience});
+    note("by hand " + name_of_host(node) +
+         (changes_nodes ? (c.adds ? " adds " : " removes ") + name_of_host(c.node)
+                        : " changes " + std::string{name_of(static_cast<RuleChange>(fault.other))}));
+    if (c.adds)
         prepare_copy(change);
     else
-        settle(change);
-    return true;
+        advance(change);
 }
 
 // Whoever joins has the data first, and streams.
 void World::prepare_copy(const Changing& change) {
     auto& own = server(change->node);
-    if (own.streams_from == change->primary) return settle(change);
+    if (own.streams_from == change->primary) return advance(change);
     if (!host(change->node).on || host(change->node).lost || host(change->node).runs_command()) return finish(change);
     host(change->node).command_since = host(change->node).boots;
     commands[static_cast<std::size_t>(change->node)]->command(
         {ActionKind::rejoin, node_name(change->primary), {}}, [this, change] {
             host(change->node).command_since = 0;
             at_command(change, 500ms, [this](const Changing& it) {
-                return server(it->node).streams_from == it->primary ? settle(it) : finish(it);
+                return server(it->node).streams_from == it->primary ? advance(it) : finish(it);
             });
         });
 }
 
-// Until nothing speaks against the next list, for long enough without a break.
-void World::settle(const Changing& change) {
+void World::advance(const Changing& change) {
+    using Machine = failover::MembershipChange;
     auto& c = *change;
-    const auto policy = c.policy(*this);
-    const auto view = look_around(*this, c.host, c.list);
-    const bool again = !c.written_anew && failover::must_be_written(view, policy);
-    if (!again && c.wanted.empty()) {
-        const bool waits = failover::counts_nodes(policy);
-        auto next = c.list;
-        if (c.adds) {
-            add(next.nodes, c.node);
-            if (!waits) add(next.counted, c.node);
-            c.wanted.push_back(next);
-            add(next.counted, c.node);
-        } else {
-            erase(next.counted, c.node);
-            if (waits) c.wanted.push_back(next);
-            erase(next.nodes, c.node);
-        }
-        if (c.wanted.empty() || waits) c.wanted.push_back(next);
+    if (c.killed || c.machine->is_done()) return finish(change);
+
+    const auto instruction = c.machine->advance(look_around(*this, c.host, c.list), c.policy(*this));
+    if (const auto* store = std::get_if<Machine::Store>(&instruction)) return write_list(change, c.version(*store));
+    if (const auto* record = std::get_if<Machine::RecordOnWitness>(&instruction))
+        return record_on_witness(change, number_of_member(record->witness));
+    if (const auto* error = std::get_if<Error>(&instruction)) {
+        note("the change fails: " + error->what);
+        return finish(change);
     }
-    auto against = again ? failover::against_writing(view, policy) : failover::against_change(view, policy);
-    const bool needed = failover::counts_nodes(policy) && !c.adds && c.wanted.size() == 1 && !does_without(c);
-    if (!again && needed) against = "commits wait for the node";
-    const auto lasts = again ? 0ns : failover::changes_after(policy);
-    const auto now = boot(c.host);
-    c.since = against.empty() ? std::optional(c.since.value_or(now)) : std::nullopt;
-    if (!c.since && now >= c.until) return finish(change);
-    if (c.since && now - *c.since >= lasts) return write_list(change, again ? c.list : c.wanted.front(), !again);
-    at_command(change, between_looks, [this](const Changing& it) { settle(it); });
+    if (std::holds_alternative<Machine::DropSlot>(instruction))
+        server(c.primary).slots[static_cast<std::size_t>(c.node)] = false;
+    if (!std::holds_alternative<Machine::Wait>(instruction)) return advance(change);
+    at_command(change, between_looks, [this](const Changing& it) { advance(it); });
 }
 
-// No commit waits for the node any more, and enough others have all that was acknowledged because of it.
-bool World::does_without(Change& change) const {
-    const auto& primary = server(change.primary);
-    const auto waits = waits_of(primary.sync_names, nodes());
-    const auto named = [&](int node) { return std::ranges::find(waits.standbys, node) != waits.standbys.end(); };
-    if (!change.from && !named(change.node)) change.from = primary.position();
-    int have = 0;
-    for (int i = 0; i < nodes(); ++i) {
-        const auto at = static_cast<std::size_t>(i);
-        const bool counts = i != change.node && Setting::has(change.list.counted, i) && primary.attached[at];
-        have += static_cast<int>(counts && change.from && primary.flushed[at] >= *change.from);
-    }
-    return change.from && have >= waits.count;
-}
-
-void World::write_list(const Changing& change, Members list, bool is_new) {
-    const auto view = look_around(*this, change->host, change->list);
-    list.edition = failover::next_edition(view, change->policy(*this));
-    at_command(change, dice.between(1ms, 30ms), [this, list, is_new](const Changing& it) {
-        send(it->host, it->primary, [this, it, list, is_new] {
+void World::write_list(const Changing& change, const Members& list) {
+    at_command(change, dice.between(1ms, 30ms), [this, list](const Changing& it) {
+        send(it->host, it->primary, [this, it, list] {
             const auto& primary = server(it->primary);
             if (primary.life != it->life || !primary.writable()) return finish(it);
             note("the list " + to_string(list.edition) + " is " + list.nodes + ", and commits may wait for " +
-                 list.counted);
+                 list.counted + (list.transition ? ", in transition" : ""));
             keep(it->primary, {FaultKind::change_members, {}, {}, list});
+            if (!policy_of(setting, it->primary, list).sync_strict) setting.strict = false;
             mended_at_ = std::max(mended_at_, schedule.now() + 1s);  // all agents begin anew
-            send(it->primary, it->host, [this, it, list, is_new] {
+            send(it->primary, it->host, [this, it, list] {
                 it->list = list;
-                it->since.reset();
-                it->written_anew = !is_new;
-                it->until = boot(it->host) + patience;
-                if (is_new) it->wanted.erase(it->wanted.begin());
-                if (is_new && it->wanted.empty()) return finish(it);
-                settle(it);
+                advance(it);
             });
         });
     });
 }
 
+void World::record_on_witness(const Changing& change, int witness) {
+    send(change->host, witness, [this, change, witness] {
+        const auto edition = change->list.edition;
+        if (server(witness).state == ServerState::up && witness_records[witness] <= edition) {
+            note(name_of_host(witness) + " records the list " + to_string(edition));
+            witness_records[witness] = edition;
+            change->machine->witness_recorded(node_name(witness));
+        }
+        send(witness, change->host, [this, change] { advance(change); });
+    });
+}
+
 void World::finish(const Changing& change) {
-    if (change->list.edition == Edition{} || change->list.has(change->node) != change->adds) return;
-    if (!change->adds) {
-        server(change->primary).slots[static_cast<std::size_t>(change->node)] = false;
-        return;
-    }
-    if (change->wanted.empty() || dice.chance(0.5)) begin_agent(change->node);
+    const bool succeeded = change->machine->is_done();
+    if (succeeded) note("the change is complete");
+    if (change->adds && change->list.has(change->node) && (succeeded || dice.chance(0.5))) begin_agent(change->node);
+    if (!succeeded || setting.strict || !change->policy(*this).sync_strict) return;
+
+    // The guarantee begins, and covers all earlier commits that the primary has.
+    setting.strict = true;
+    const auto& primary = server(change->primary);
+    std::erase_if(acknowledged_,
+                  [&](const Acknowledged& one) { return std::ranges::count(primary.wal, one.row) == 0; });
+    for (auto& one : acknowledged_) one.term = std::min(one.term, primary.term);
 }
 
 // Its file is of the time when it was invited, and its agent learns the present list at once.

@@ -116,6 +116,11 @@ View look_around(World& world, int node, const Members& members) {
             seen.reach = Reach::rejecting;
         else
             seen = observe(world, server, i);
+        if (seen.replicas)
+            for (auto& replica : *seen.replicas)
+                if (replica.state && replica.application_name != "walreceiver")
+                    replica.flushed =
+                        lsn_of(server.flushed[static_cast<std::size_t>(replica.application_name[0] - 'a')]);
         seen.node = node_name(i);
         seen.host = seen.node.str();
         seen.asked_at = view.at;

@@ -75,7 +75,7 @@ void World::check_nodes_seen(int node, Time decided) const {
     int seen = 1;
     for (int i = 0; i < nodes(); ++i)
         if (i != node && decided - server(i).looked_at[static_cast<std::size_t>(node)] < recent) ++seen;
-    const int asked = setting.two_syncs.empty() ? 1 : 2;
+    const int asked = setting.two_syncs.empty() && !first_list.rules ? 1 : 2;
     const auto& members = agents[static_cast<std::size_t>(node)]->members();
     if (seen < static_cast<int>(members.counted.size()) - asked)
         violated(name_of_host(node) + " promotes itself with " + std::to_string(seen) + " nodes in view, under strict");

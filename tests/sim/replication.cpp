@@ -46,6 +46,7 @@ void World::acknowledge(int node, Record row) {
     const auto& s = server(node);
     acknowledged_.push_back({row, s.term});
     if (!setting.by_promises() || s.by_hand) return;
+    if (!setting.strict && !writer_counts(node)) return;
     for (const auto& later : servers)
         if (later.writable() && !later.by_hand && later.term > s.term &&
             std::find(later.wal.begin(), later.wal.end(), row) == later.wal.end())

@@ -262,6 +262,60 @@ Scenario draw_growing(std::uint64_t seed) {
     return scenario;
 }
 
+// The lease is introduced and abolished, under the faults that a cluster without one tolerates.
+Scenario draw_quorum_changes(std::uint64_t seed, Dice& dice) {
+    auto scenario = draw_without_lease(seed);
+    scenario.setting.nodes = std::max(scenario.setting.nodes, 3);
+    scenario.setting.reconfigured = Reconfigured::rules;
+    for (const auto& fault : std::vector{scenario.faults})
+        if (fault.kind != FaultKind::switchover)
+            scenario.faults.push_back({fault.at - dice.between(0s, 2400ms), FaultKind::change_rules, dice.below(3),
+                                       static_cast<int>(RuleChange::quorum), 0s});
+    std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
+    return scenario;
+}
+
+// Most faults strike while a change is in progress.
+Scenario draw_reconfigured(std::uint64_t seed) {
+    using R = RuleChange;
+    Dice dice{seed ^ 0xC0F16};
+    if (dice.chance(0.1)) return draw_quorum_changes(seed, dice);
+
+    Scenario scenario;
+    scenario.seed = seed;
+    auto& s = scenario.setting = draw_setting(dice, false);
+    s.reconfigured = pick(dice, std::vector{Reconfigured::rules, Reconfigured::strict, Reconfigured::durability});
+    s.ttl = 3000ms;
+    s.fence_margin = 1000ms;
+    if (s.reconfigured == Reconfigured::durability) {
+        s.nodes = 4;
+        s.witnesses = 1;
+        s.outside = s.strict ? "d" : "cd";
+    }
+    for (int node = 0; node < s.nodes; ++node) s.shorter_ttl[node] = 2000ms;
+    std::vector rules{R::count, R::count, R::mode, R::elsewhere, R::ttl, R::ttl};
+    if (s.reconfigured == Reconfigured::strict) rules.resize(15, R::strict);
+
+    Time at = 2500ms;
+    for (int changes = 1 + dice.below(4); changes > 0; --changes) {
+        if (s.outside.empty())
+            scenario.faults.push_back(
+                {at, FaultKind::change_rules, dice.below(s.nodes), static_cast<int>(pick(dice, rules)), 0s});
+        else
+            scenario.faults.push_back({at, FaultKind::change_members, dice.below(2), 1 + dice.below(3), 0s});
+        for (int faults = dice.below(4); faults > 0; --faults) {
+            auto fault = draw_fault(dice, s, 5s, false);
+            fault.at = at + (dice.chance(0.5) ? dice.between(-300ms, 1s) : dice.between(1s, 6s));
+            if (dice.chance(0.15)) fault.kind = FaultKind::kill_command;
+            scenario.faults.push_back(fault);
+        }
+        at += dice.between(4s, 10s);
+    }
+    std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
+    scenario.heals_at = at + 2s;
+    return scenario;
+}
+
 Scenario draw_calm(std::uint64_t seed) {
     using K = FaultKind;
     static const std::vector<K> bag{K::pause_host,    K::pause_agent, K::crash_agent, K::restart_agent, K::cut_both,
@@ -303,6 +357,7 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
     if (worlds == Worlds::timers) return draw_without_lease(seed);
     if (worlds == Worlds::calm) return draw_calm(seed);
     if (worlds == Worlds::growing) return draw_growing(seed);
+    if (worlds == Worlds::reconfigured) return draw_reconfigured(seed);
     const bool forging = worlds == Worlds::forging;
     Dice dice{seed};
     Scenario scenario;

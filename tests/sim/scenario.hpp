@@ -46,6 +46,17 @@ enum class FaultKind {
     pgcm_promote,       // by hand on `node`, as are those that follow; nothing is forced
     pgcm_demote,        // with a method of its own where `other` is odd
     pgcm_follow,
+    change_rules,  // pgcm config set, begun on `node`; `other` is a RuleChange
+    kill_command,  // of the membership change in progress, which is run again after `lasts`
+};
+// Each switches between two values.
+enum class RuleChange { strict, count, mode, elsewhere, ttl, quorum };
+// What the membership versions of a world change besides the nodes.
+enum class Reconfigured {
+    nothing,
+    rules,       // by change_rules, but never sync.strict
+    strict,      // that too
+    durability,  // sync.strict is on with three synchronous nodes or more
 };
 inline constexpr int the_primary = -1;  // whichever node accepts writes in that moment; written as *
 
@@ -84,8 +95,12 @@ struct Setting {
     // Commits go on waiting by the old synchronous_standby_names for a while after the new ones are shown.
     bool late_names = false;
     bool calm = false;  // nothing in it is a reason for a failover
+    Reconfigured reconfigured = Reconfigured::nothing;
+    bool strict_varies() const { return reconfigured >= Reconfigured::strict; }
     // Enough nodes promise a new primary that no commit is acknowledged without it: the lease of the old one may go on.
-    bool by_promises() const { return strict && quorum == Quorum::majority && unreadable.empty() && older.empty(); }
+    bool by_promises() const {
+        return (strict || strict_varies()) && quorum == Quorum::majority && unreadable.empty() && older.empty();
+    }
     int sync_count_of(int node) const { return has(two_syncs, node) ? 2 : 1; }
     static bool has(const std::string& nodes, int node) {
         return nodes.find(static_cast<char>('a' + node)) != std::string::npos;
@@ -110,7 +125,8 @@ enum class Worlds {
     forging,  // firewalls may forge refusals, and they are trusted
     timers,   // without a lease: what timers alone can keep, which is all but a divided network and hosts that stand
     growing,  // under a lease, while nodes come and go
-    calm,     // an hour with the default timings, and what every cluster must bear without a failover
+    reconfigured,  // while cluster-wide keys change
+    calm,          // an hour with the default timings, and what every cluster must bear without a failover
 };
 Scenario draw(std::uint64_t seed, Worlds worlds = Worlds::usual);
 std::string write(const Scenario& scenario);

@@ -63,6 +63,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.outside = value;
     else if (key == "late_names")
         s.late_names = value == "1";
+    else if (key == "reconfigured")
+        s.reconfigured = from_name<Reconfigured>(value).value();
     else if (key == "calm")
         s.calm = value == "1";
     else
@@ -99,6 +101,7 @@ std::string write(const Scenario& scenario) {
     if (!s.older.empty()) out << " older=" << s.older;
     if (!s.outside.empty()) out << " outside=" << s.outside;
     if (s.late_names) out << " late_names=1";
+    if (s.reconfigured != Reconfigured::nothing) out << " reconfigured=" << name_of(s.reconfigured);
     if (s.calm) out << " calm=1";
     out << "\n";
     for (const auto& fault : scenario.faults)

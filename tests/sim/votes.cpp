@@ -104,7 +104,7 @@ bool Agent::at_voter(World& world, Server& server, const Question& question, Rep
               idle_limit_of(world.setting)},
              id,
              world.schedule.now()};
-    if (!server.witness) reply.answer.members = world.members_at(server).edition;
+    reply.answer.members = server.witness ? world.witness_records[server.number] : world.members_at(server).edition;
     if (const auto* holder = server.holder(); holder != nullptr && holder->id != id) {
         reply.answer.seen.holder = node_name(holder->agent);
         reply.answer.seen.term = holder->promised;

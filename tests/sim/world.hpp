@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "model/decision.hpp"
+#include "model/transition.hpp"
 #include "model/view.hpp"
 #include "scenario.hpp"
 #include "schedule.hpp"
@@ -78,6 +79,15 @@ struct Members {
     Edition edition;
     std::string nodes;
     std::string counted;  // those that commits may wait for
+    // The cluster-wide keys; without them each node has those of the Setting.
+    struct Rules {
+        SyncRules sync;
+        bool elsewhere = false;  // the nodes alternate between two sites
+        milliseconds ttl{0};
+        Quorum quorum = Quorum::majority;
+    };
+    std::optional<Rules> rules;
+    std::optional<Transition> transition;
     bool has(int node) const { return Setting::has(nodes, node); }
 };
 Members first_members(const Setting& setting);
@@ -108,7 +118,7 @@ class World {
     Schedule schedule;
     Dice dice;
     const Scenario& scenario;
-    const Setting& setting;
+    Setting setting;  // where it varies, `strict` says whether its guarantee is in force
     std::vector<Host> hosts;
     std::vector<Server> servers;
     std::vector<std::unique_ptr<Agent>> agents;    // of nodes only
@@ -116,6 +126,7 @@ class World {
     const Members first_list;
     std::vector<PromotionMark> marks;
     std::vector<Order> orders;
+    std::map<int, Edition> witness_records;
 
     int nodes() const { return setting.nodes; }
     int count() const { return setting.nodes + setting.witnesses; }
@@ -181,12 +192,14 @@ class World {
     bool strike_members(const Fault& fault, int node);
     void at_command(const Changing& change, Time delay, std::function<void(const Changing&)> what);
     void prepare_copy(const Changing& change);
-    void settle(const Changing& change);
-    void write_list(const Changing& change, Members list, bool is_new);
+    void start_change(const Fault& fault, int node, const std::optional<Members>& interrupted);
+    void kill_change(Time repeat_after);
+    void advance(const Changing& change);
+    void write_list(const Changing& change, const Members& list);
+    void record_on_witness(const Changing& change, int witness);
     void finish(const Changing& change);
     void begin_agent(int node);
     void finish_joins();
-    bool does_without(Change& change) const;
     std::map<int, std::weak_ptr<Change>> turns_;  // at each server: who may change the list there
     Members newest_members() const;
     void resume(int host);
