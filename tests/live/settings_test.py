@@ -118,6 +118,8 @@ class Settings(DefaultCluster):
     def test_hint_grants_the_privilege(self):
         if self.cluster.version < 15:
             self.skipTest("pgcm is a superuser")
+        key = self.primary.state / "admin.key"
+        self.addCleanup(key.rename(key.with_suffix(".away")).rename, key)
         error = self.assert_fails(["DateStyle=ISO, DMY"], 1, "permission denied").err
         self.replicate(error[error.index("GRANT "):])
         self.settings("DateStyle=ISO, DMY").expect(0)
