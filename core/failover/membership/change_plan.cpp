@@ -94,7 +94,7 @@ class ChangePlanner {
 
         store_target(rules_, false);
         next_kind_ = ChangeStepKind::count_on;
-        next_awaits_old_votes_ = true;
+        PGCM_ASSERT(next_awaits_old_votes_);
     }
 
     // Elections may rely on more copies of each commit, or on a shorter lease, only once that is true of the past too.

@@ -1,0 +1,55 @@
+#!/usr/bin/python3
+"""Membership changes that switch sync.strict on a default cluster, killed half-way and run again."""
+import subprocess
+
+from local_cluster import LocalCluster
+from scenario import Scenario, main
+from waiting import until
+from writer import Writer
+
+
+class MembershipChange(Scenario):
+    def make_cluster(self):
+        cluster = LocalCluster()
+        line = cluster.init(cluster.add_node())
+        cluster.start_agents()
+        cluster.add_standbys(line, 2)
+        return cluster
+
+    def stored(self):
+        return self.cluster["p1"].value("SELECT c FROM pg_roles, unnest(rolconfig) c WHERE c LIKE 'pgcm.members=%'")
+
+    def kill_in_transition(self, *words):
+        argv = self.cluster["p2"].pgcm(None, *words)
+        with subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as command:
+            until("an intermediate version", lambda: "# transition" in self.stored())
+            command.kill()
+        self.assertIn("# transition", self.stored())
+
+    def test_third_node_comes_and_goes(self):
+        cluster, primary = self.cluster, self.cluster["p1"]
+        self.assertEqual(primary.value("SHOW synchronous_standby_names"), 'ANY 1 ("p2", "p3")')
+        self.assertNotIn("# transition", self.stored())
+        until("the lease is valid well before the lock delay ends", lambda: primary.get("/primary")[0] == 200, 3)
+
+        with Writer(cluster) as writer:
+            cluster.lose_host(cluster["p3"])
+            self.kill_in_transition("remove", "p3", "--yes")
+            writer.wait_rows(5)
+            cluster.pgcm(primary, "remove", "p3", "--yes").expect(0)
+            self.assertNotIn("# transition", self.stored())
+            cluster.forget(cluster["p3"])
+
+            # As after a kill before the last step.
+            primary.sql("SELECT pg_create_physical_replication_slot('pgcm_p3')")
+            cluster.pgcm(primary, "remove", "p3", "--yes").expect(0)
+            for unknown in ("p3", "P2"):
+                cluster.pgcm(primary, "remove", unknown, "--yes").expect(2)
+
+            cluster.lose_host(cluster["p2"])
+            writer.wait_rows(5)
+        self.assertEqual(writer.lost(primary), [])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,182 @@
+#include <gtest/gtest.h>
+
+#include "changing_cluster.hpp"
+
+namespace pgcm::failover {
+namespace {
+
+// Each step with its waits. A transition is "(count on the primary/on the standbys, their ttl, asynchronous nodes)".
+std::string outline(const ChangeRequest& request) {
+    const auto count = [](const SyncRules& sync) {
+        return sync.never_degrades ? "hold" + std::to_string(sync.count) : std::to_string(guaranteed_standbys(sync));
+    };
+    std::string text;
+    for (const auto& step : plan_change(request)) {
+        text += (step.awaits_old_votes ? " delay " : " ") + std::string{name_of(step.kind)};
+        if (const auto rules = step.stores.value_or(MembersVersion{}).transition) {
+            EXPECT_EQ(rules->primary, request.primary);
+            text += "(" + count(rules->on_primary) + "/" + count(rules->on_standbys) + " " +
+                    std::to_string(rules->standby_ttl / 1s) + "s";
+            for (const auto& name : rules->asynchronous) text += " " + name.str();
+            text += ")";
+        }
+        if (step.awaits_commits) text += " flush";
+    }
+    return text.substr(1);
+}
+
+std::string outline(const Policy& current, const Policy& target) {
+    return outline(change_of(current, target));
+}
+
+TEST(MembersPlan, delays_only_a_change_of_majorities) {
+    auto other = cluster_of(0b111, 1);
+    other.nodes[1].priority = 5;
+    other.sync_mode = SyncMode::priority;
+    EXPECT_EQ(outline(cluster_of(0b111, 1), other), "list adopt");
+    other.quorum = Quorum::any;
+    EXPECT_EQ(outline(cluster_of(0b111, 1), other), "delay list adopt");
+    EXPECT_EQ(outline(cluster_of(0b111), cluster_of(0b1111)), "delay list adopt");
+    EXPECT_EQ(outline(cluster_of(0b1111), cluster_of(0b111)), "delay list adopt");
+    EXPECT_EQ(outline(cluster_of(0b11), cluster_of(0b11, 0, {called("w")})), "test_witness delay list adopt");
+}
+
+TEST(MembersPlan, raises_a_guarantee_on_the_primary_first) {
+    EXPECT_EQ(outline(cluster_of(0b111), cluster_of(0b111, 1)), "list(1/0 7s) flush activate adopt flush");
+    EXPECT_EQ(outline(cluster_of(0b11), cluster_of(0b111, 1)), "delay list(1/0 7s) flush activate adopt flush");
+    EXPECT_EQ(outline(cluster_of(0b1111, 1), cluster_of(0b11111, 2)),
+              "delay list(1/1 7s e) delay count_on(2/1 7s) flush activate adopt flush");
+    EXPECT_EQ(outline(cluster_of(0b111, 2), cluster_of(0b111, 1)), "list adopt");
+}
+
+TEST(MembersPlan, ends_promises_before_the_primary_may_degrade) {
+    EXPECT_EQ(outline(cluster_of(0b111, 2), cluster_of(0b111)), "prepare(hold2/hold2 7s) delay list adopt");
+    EXPECT_EQ(outline(cluster_of(0b111, 1), cluster_of(0b11)), "prepare(hold1/hold1 7s) delay list adopt");
+    EXPECT_EQ(outline(cluster_of(0b11, 1), cluster_of(0b11)), "list adopt") << "no lease, no promises";
+    EXPECT_EQ(guaranteed_standbys({SyncMode::off, 2, true}), 0);
+    EXPECT_EQ(guaranteed_standbys({SyncMode::automatic, 2, true}), 1);
+}
+
+TEST(MembersPlan, never_gives_the_primary_the_longer_ttl) {
+    auto brief = cluster_of(0b111, 1), longer = brief;
+    longer.lease_ttl = 20s;
+    EXPECT_EQ(outline(brief, longer), "prepare(1/1 20s) delay list adopt");
+    longer.sync_count = 2;
+    EXPECT_EQ(outline(longer, brief), "list(1/1 20s) delay activate adopt");
+    longer.sync_count = 1;
+    brief.quorum = longer.quorum = Quorum::any;
+    EXPECT_EQ(outline(brief, longer), "list adopt");
+    EXPECT_EQ(outline(longer, brief), "list adopt");
+}
+
+TEST(MembersPlan, of_an_interrupted_change_repeats_its_waits) {
+    auto removal = change_of(cluster_of(0b1111, 1), cluster_of(0b111, 1));
+    removal.drops_slot = true;
+    EXPECT_EQ(outline(removal), "delay do_without(1/1 7s d) flush delay list adopt flush drop_slot");
+    removal.unfinished = plan_change(removal).front().stores->transition;
+    removal.current.nodes[3].synchronous = false;
+    EXPECT_EQ(outline(removal), "delay do_without(1/1 7s d) flush delay list adopt drop_slot");
+    removal.target = cluster_of(0b1111, 1);
+    removal.drops_slot = false;
+    EXPECT_EQ(outline(removal), "delay list(1/1 7s d) delay count_on adopt") << "another command undoes it";
+
+    auto strict = change_of(cluster_of(0b111, 1), cluster_of(0b111, 1));
+    strict.unfinished = Transition{node_of(1), SyncRules::of(strict.target), {}};
+    EXPECT_EQ(outline(strict), "list(1/0 7s) flush activate adopt flush");
+    strict.target = cluster_of(0b111);
+    strict.target.lease_ttl = 9s;
+    EXPECT_EQ(outline(strict), "prepare(0/0 9s) delay list adopt");
+    strict.target.lease_ttl = 7s;
+    strict.unfinished->on_standbys.never_degrades = true;
+    EXPECT_EQ(outline(strict), "delay list adopt");
+}
+
+TEST(MembersChecks, refuse_what_would_stop_the_primary_or_its_commits) {
+    auto request = change_of(cluster_of(0b11), cluster_of(0b111));
+    auto view = healthy_view(request.current);
+    view.nodes[1].reach = Reach::silent;
+    view.nodes[0].replicas->clear();
+    EXPECT_EQ(against_request(request, view), "");
+    request.target = cluster_of(0b11);
+    EXPECT_EQ(against_request(request, view), "");
+    request.target = cluster_of(0b11, 1);
+    EXPECT_EQ(against_request(request, view), "only 0 of the 1 required synchronous standbys have caught up with a");
+    request.target.quorum = Quorum::majority;
+    EXPECT_EQ(against_request(request, view),
+              "only 1 of 2 voters would be reachable, and the primary needs a majority");
+}
+
+TEST(MembersChecks, refuse_what_an_agent_could_misread) {
+    auto request = change_of(cluster_of(0b11), cluster_of(0b11));
+    auto view = healthy_view(request.current);
+    auto& agents = view.nodes[0].rules;
+    agents[agent_session(node_of(1))] = rules_of(request.current);
+    EXPECT_EQ(against_request(request, view), "");
+    request.needs_upgraded_agents = true;
+    EXPECT_EQ(against_request(request, view), "the agent of b must be upgraded to this release of pgcm first");
+    agents.erase(agent_session(node_of(1)));
+    EXPECT_EQ(against_request(request, view), "");
+    request.target.witnesses = {called("w")};
+    EXPECT_EQ(against_request(request, view), "the agent of b is not connected to the primary");
+    request.target.witnesses.clear();
+    agents.clear();
+    EXPECT_EQ(against_request(request, view), "the agent of a is not connected to the primary");
+
+    EXPECT_EQ(with_protocol_version("rules"), "rules | protocol=2");
+    EXPECT_EQ(with_protocol_version("rules | promises"), "rules | promises protocol=2");
+}
+
+TEST(MembersChecks, count_only_standbys_that_commits_may_wait_for) {
+    auto policy = cluster_of(0b111, 2);
+    auto primary = healthy_view(policy).nodes[0];
+    for (const auto* names : {"", "ANY 2 (*)", "ANY 1 (b, c)", "ANY 2 (b, c, d)", "ANY 2 (a, b)"}) {
+        primary.synchronous_standby_names = names;
+        EXPECT_NE(against_sync_names(primary, policy), "") << names;
+    }
+    primary.synchronous_standby_names = "FIRST 2 (B, c)";
+    EXPECT_EQ(against_sync_names(primary, policy), "");
+
+    EXPECT_EQ(against_replication(primary, policy, Lsn{100}), "");
+    EXPECT_NE(against_replication(primary, policy, Lsn{101}), "");
+    primary.replicas->back().state = "catchup";
+    EXPECT_NE(against_replication(primary, policy, Lsn{100}), "");
+    policy.nodes[2].synchronous = false;
+    EXPECT_EQ(against_replication(primary, policy, Lsn{100}), "");
+}
+
+TEST(MembersInitialLease, lasts_a_ttl_from_the_last_probe_without_the_new_version) {
+    const auto two = cluster_of(0b11);
+    auto view = healthy_view(two);
+    view.local = node_of(0);
+    EXPECT_EQ(initial_lease(view, {}, two), LeaseRecord{}) << "the postmaster is unknown";
+    view.host.emplace().postmaster_pid = 42;
+    view.at = view.nodes[0].asked_at = start + 1s;
+    view.nodes[1].asked_at = start;
+    const auto record = initial_lease(view, {}, two).value();
+    EXPECT_EQ(record.term, 3U);
+    EXPECT_EQ(record.postmaster_pid, 42);
+
+    auto next = cluster_of(0b111);
+    EXPECT_EQ(by_new_list(record, two, next), LeaseRecord{}) << "only the file has changed";
+    next.members = {2, 2};
+    EXPECT_EQ(QuorumLease::end_of(by_new_list(record, two, next), 3), start + 7s);
+    next.lease_ttl = 6s;
+    EXPECT_EQ(by_new_list(record, two, next), LeaseRecord{});
+    next = two;
+    next.members = {2, 2};
+    EXPECT_EQ(by_new_list(record, two, next), record) << "the next version may follow before another probe";
+
+    view.nodes[1].members = {2, 2};
+    EXPECT_FALSE(initial_lease(view, {}, two));
+    view.nodes[1].members = {};
+    view.nodes[1].reach = Reach::silent;
+    EXPECT_FALSE(initial_lease(view, {}, two));
+    view.nodes[1].reach = Reach::accepting;
+    view.nodes[1].role = Role::primary;
+    EXPECT_EQ(initial_lease(view, {}, two), LeaseRecord{}) << "two primaries";
+    view.nodes[0].role = Role::standby;
+    EXPECT_EQ(initial_lease(view, {}, two), LeaseRecord{}) << "a standby";
+}
+
+}  // namespace
+}  // namespace pgcm::failover
