@@ -5,6 +5,7 @@
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/membership/members.hpp"
+#include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
 
@@ -127,6 +128,16 @@ void decide_paused(DecisionContext& context, Reason pause) {
     }
 }
 
+// The cluster was recovered without this node's knowledge. A lease or promises from other dropped hosts are void, so
+// the node gives up its votes and does nothing until its agent has read the membership.
+void yield_to_recovery(DecisionContext& context, const Observation& survivor) {
+    context.say(Rule::members_changed, context.local.node, {{"members", to_string(survivor.members)}});
+    if (!context.state.serving_since || !context.policy.managed) return;
+
+    context.act(ActionKind::fence, context.local.node);
+    context.decision.fence_at = context.view.at;
+}
+
 }  // namespace
 
 bool waits_after_failure(DecisionContext& context, ActionKind kind) {
@@ -147,6 +158,10 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
     const auto system = cluster_system(view, state.system_identifier);
     DecisionContext context{view, state, policy, *local, leading(view, state, policy), {}};
     if (!is_copy(context)) say_word(context);
+    if (const auto* survivor = recovery_after(std::max(policy.members, local->members), view)) {
+        yield_to_recovery(context, *survivor);
+        return std::move(context.decision);
+    }
     if (fences(context)) return std::move(context.decision);
     if (state.operation) {
         context.say(Rule::operation_running, view.local, {{"operation", *state.operation}});
