@@ -8,6 +8,7 @@
 #include "failover/decide.hpp"
 #include "failover/membership/change_checks.hpp"
 #include "failover/membership/members.hpp"
+#include "failover/membership/recovery.hpp"
 #include "failover/readiness.hpp"
 #include "os/service_manager.hpp"
 #include "postgres/role_settings.hpp"
@@ -142,8 +143,9 @@ void Agent::publish(const failover::Turn& turn) {
 
 // Asked again after a while, where it brought nothing.
 void Agent::look_for_members(const View& view) {
-    const auto* newest = options_.dry_run ? nullptr : failover::newest_list(view, config_.policy);
-    if (newest == nullptr || !around_.take_members) return;
+    const auto* newest = failover::recovery_after(config_.policy.members, view);
+    if (newest == nullptr) newest = failover::newest_list(view, config_.policy);
+    if (newest == nullptr || options_.dry_run || !around_.take_members) return;
     if (members_asked_at_ && view.at < *members_asked_at_ + 2 * config_.policy.probe_timeout) return;
     members_asked_at_ = view.at;
     asio::co_spawn(io_, read_members(newest->node), rethrow);
@@ -162,7 +164,9 @@ asio::awaitable<void> Agent::read_members(NodeName from) {
 
 // On disk before an agent works by it: the next one must not fall back to an older list.
 void Agent::keep_members(const config::Members& members) {
-    if (!options_.acts) return around_.take_members(members);
+    // That of a recovery is stored between two agents, after the server of a dropped host has stopped.
+    const bool is_recovery = failover::recovered_between(config_.policy.members.term, members.edition.term);
+    if (!options_.acts || is_recovery) return around_.take_members(members);
     const auto done = [this, members, post = poster_.post()](Result<void> stored) {
         post([this, members, stored = std::move(stored)] {
             if (stopping_) return;

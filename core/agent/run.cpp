@@ -2,12 +2,17 @@
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
+#include <boost/asio/use_awaitable.hpp>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <future>
+#include <thread>
 
 #include "agent/data_directory_lock.hpp"
 #include "failover/membership/members.hpp"
+#include "agent/recovery.hpp"
+#include "failover/membership/recovery.hpp"
 #include "http/server.hpp"
 #include "os/clock.hpp"
 #include "os/files.hpp"
@@ -51,8 +56,11 @@ class Runner {
         int code = 0;
         do {
             reload_ = false;
+            for (const auto& key : config_.sources.overridden)
+                log_.say(Level::warning, "configuration", key.key + ": " + key.what, {{"hint", key.hint}});
             if (auto ready = settle_guard(); !ready) log_.say(Level::error, "guard", ready.error().what);
             code = run_agent(remembered);
+            if (auto done = follow_recovery(remembered); !done) return fail(done.error());
             if (!reload_ || ending_ || options_.once) continue;
             if (const auto served = serve(http); !served)
                 log_.say(Level::error, "serve", "kept the old HTTP settings: " + served.error().what,
@@ -117,17 +125,20 @@ class Runner {
         return {};
     }
 
+    Result<void> drop_guard() {
+        if (!guard_) return {};
+        guard_->disarm();
+        guard_.reset();
+        inherited_ = {};
+        return forget_lease_file(config_.state_dir);
+    }
+
     // The guard first: from here on the local server does not outlive a lease.
     Result<void> settle_guard() {
         const bool leads = config_.local && config_.policy.find_copy(*config_.local) == nullptr;
         const bool wanted = options_.for_real() && leads && config_.policy.quorum == Quorum::majority;
-        if (!wanted && guard_) {
-            guard_->disarm();  // whoever takes the lease out of the configuration wants the server to go on
-            guard_.reset();
-            inherited_ = {};
-            if (auto gone = forget_lease_file(config_.state_dir); !gone) return gone;
-        }
-        if (!wanted || guard_) return {};
+        if (!wanted) return drop_guard();  // whoever takes the lease out of the configuration wants the server to go on
+        if (guard_) return {};
         auto left = load_lease_file(config_.state_dir, boot_);
         std::error_code ignored;
         const auto real = std::filesystem::weakly_canonical(config_.server.data_dir, ignored);
@@ -179,6 +190,8 @@ class Runner {
             ended = true;
         };
         asio::co_spawn(io, await_signals(signals, agent), asio::detached);
+        asio::steady_timer recovery_poll(io);
+        if (options_.for_real()) asio::co_spawn(io, await_recovery(recovery_poll, agent, ended), asio::detached);
         if (options_.once)
             asio::co_spawn(io, agent.once(), [&](const std::exception_ptr& bug, bool well) {
                 code = well ? 0 : 1;
@@ -187,6 +200,7 @@ class Runner {
         else
             asio::co_spawn(io, agent.watch(), finish);
         while (!ended) io.run_one();
+        recovery_poll.cancel();
         signals.close();  // what comes now is for the next agent
         if (ending_) signals_.let_end();
         io.run_for(longest_shutdown);
@@ -214,6 +228,8 @@ class Runner {
     void take_members(const config::Members& members, Agent& agent) {
         if (reload_ || ending_) return;
         const Facts edition{{"members", to_string(members.edition)}};
+        if (options_.acts && failover::recovered_between(config_.policy.members.term, members.edition.term))
+            return take_recovery(members, agent);
         if (!options_.acts) told_members_ = members;
         if (!options_.acts || members.has(*config_.local)) {
             log_.say(Level::info, "members", "the cluster membership has changed", edition);
@@ -224,6 +240,93 @@ class Runner {
                  edition);
         ending_ = removed_ = true;
         agent.stop();
+    }
+
+    // --- recovery from a lost majority (agent/recovery.hpp)
+
+    void take_recovery(config::Members members, Agent& agent) {
+        if (members.has(*config_.local)) {
+            auto fresh = options_.reread(members);
+            if (!fresh)
+                return log_.say(Level::error, "members",
+                                "could not load the recovered membership: " + fresh.error().what);
+            if (is_still_member(config_, *fresh)) {
+                recovered_ = std::move(members);
+                reload_ = true;
+                return agent.stop_when_idle();
+            }
+            std::erase_if(fresh->nodes, [&](const config::Node& node) { return node.name == config_.local; });
+            members = config::members_of(*fresh, members.edition).value_or(config::Members{members.edition, {}});
+        }
+        const std::string text = "the cluster was recovered without this host: pgcm stops the server and ends";
+        log_.say(Level::error, "members", text, {{"hint", "`pgcm join` adds this host again"}});
+        note(text);
+        recovered_ = std::move(members);
+        ending_ = removed_ = true;
+        agent.stop();
+    }
+
+    asio::awaitable<void> await_recovery(asio::steady_timer& timer, Agent& agent, const bool& ended) {
+        std::future<bool> running;
+        while (!ended) {
+            timer.expires_after(1s);
+            co_await timer.async_wait(asio::use_awaitable);
+            if (ended || (running.valid() && running.wait_for(0s) != std::future_status::ready)) continue;
+
+            // A primary under a lease is never left without its guard.
+            const bool may_suspend = config_.policy.quorum == Quorum::any || !agent.state().serving_since;
+            if (running.valid() && running.get() && may_suspend) {
+                suspends_ = reload_ = true;
+                co_return agent.stop_when_idle();
+            }
+            if (config_.policy.quorum == Quorum::any || agent.state().no_primary_since)
+                running = on_disk_thread([directory = config_.state_dir] { return is_recovery_running(directory); });
+        }
+    }
+
+    // The future is invalid if the disk hangs.
+    std::future<bool> on_disk_thread(std::function<bool()> job) {
+        const auto task = std::make_shared<std::packaged_task<bool()>>(std::move(job));
+        auto result = task->get_future();
+        return disk_.submit([task] { (*task)(); }) ? std::move(result) : std::future<bool>{};
+    }
+
+    // Between two agents.
+    Result<void> follow_recovery(State& remembered) {
+        const auto members = std::exchange(recovered_, std::nullopt);
+        const bool suspends = std::exchange(suspends_, false) && !ending_;
+        if (!members && !suspends) return {};
+        if (removed_) return stand_down(config_, *members).and_then([this] { return drop_guard(); });
+
+        // The last agent's pending writes must not replace the state that a recovery stores.
+        if (const auto written = on_disk_thread([] { return true; }); written.valid())
+            written.wait_for(longest_shutdown);
+        if (auto done = members ? store_recovery(config_, *members, remembered) : suspend(); !done) return done;
+
+        auto fresh = options_.reread(std::nullopt);
+        if (!fresh) return fail(fresh.error());
+        if (fresh->policy.members == config_.policy.members) return {};
+        if (fresh->local != config_.local || fresh->state_dir != config_.state_dir ||
+            fresh->server.data_dir != config_.server.data_dir)
+            return fail("the node or its directories have changed in " + config_.path, "systemctl restart pgcm-watch");
+        config_ = std::move(*fresh);
+        remembered = failover::state_after_recovery(remembered, config_.policy.members);
+        inherited_ = {};
+        log_.say(Level::info, "members", "loaded the membership of the recovered cluster",
+                 {{"members", to_string(config_.policy.members)}});
+        return {};
+    }
+
+    Result<void> suspend() {
+        log_.say(Level::warning, "recover", "the agent is suspended while a command promotes the server");
+        if (auto dropped = drop_guard(); !dropped) return dropped;
+        watch_lock_.unlock();
+        while (!ending_ && (is_recovery_running(config_.state_dir) || !watch_lock_.try_lock("watch"))) {
+            tell_alive();
+            std::this_thread::sleep_for(100ms);
+            ending_ = signals_.take().value_or(reload_signal) != reload_signal;
+        }
+        return {};
     }
 
     void reread(Agent& agent) {
@@ -263,6 +366,8 @@ class Runner {
     std::vector<FileLock> data_directory_locks_;
     std::optional<Guard> guard_;
     failover::LeaseRecord inherited_;
+    std::optional<config::Members> recovered_;  // to store when the agent has ended
+    bool suspends_ = false;                     // for `pgcm recover`, when the agent has ended
     bool reload_ = false;
     bool ending_ = false;
     bool removed_ = false;  // from the cluster
