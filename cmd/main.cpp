@@ -64,9 +64,8 @@ int run(int argc, char** argv) {
         add_follow(app, options),   add_switchover(app, options),   add_pause(app, options),
         add_resume(app, options),   add_sync_standby(app, options), add_watch(app, options),
         add_serve(app, options),    add_config(app, options),       add_history(app, options),
-        add_witness(app, options),
+        add_witness(app, options),  add_recover(app, options),      add_hba(app, options),
     };
-    commands.push_back(add_hba(app, options));
     if (has_service_manager()) commands.push_back(add_service(app, options));
     try {
         app.parse(argc, argv);

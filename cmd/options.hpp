@@ -69,6 +69,7 @@ Command add_join(CLI::App& app, Options& options);
 Command add_alter(CLI::App& app, Options& options);
 Command add_witness(CLI::App& app, Options& options);
 Command add_remove(CLI::App& app, Options& options);
+Command add_recover(CLI::App& app, Options& options);
 Command add_rebuild(CLI::App& app, Options& options);
 Command add_restart(CLI::App& app, Options& options);
 Command add_settings(CLI::App& app, Options& options);

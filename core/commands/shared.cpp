@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "failover/membership/recovery.hpp"
 #include "model/login.hpp"
 #include "os/host.hpp"
 #include "output/words.hpp"
@@ -36,6 +37,7 @@ tl::unexpected<Error> many_primaries() {
 
 tl::unexpected<Error> no_primary(const View& view, std::string hint) {
     if (auto error = failed_login(view)) return fail(std::move(*error));
+    if (!failover::reaches_majority(view)) hint += "; if the unreachable hosts are lost for good, run `pgcm recover`";
     return fail(ErrorCode::refused, "no primary accepts connections (no_primary)", std::move(hint));
 }
 

@@ -4,7 +4,7 @@
 #include <limits>
 #include <tuple>
 
-#include "failover/members.hpp"
+#include "failover/membership/members.hpp"
 #include "failover/promises.hpp"
 #include "failover/rules.hpp"
 #include "failover/update_state.hpp"

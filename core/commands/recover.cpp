@@ -1,0 +1,295 @@
+#include "commands/recover.hpp"
+
+#include <fmt/format.h>
+
+#include <list>
+
+#include "agent/admission.hpp"
+#include "agent/hooks.hpp"
+#include "agent/journal_writer.hpp"
+#include "agent/local_node.hpp"
+#include "agent/recovery.hpp"
+#include "agent/state_store.hpp"
+#include "commands/agent_suspension.hpp"
+#include "commands/cluster_wait.hpp"
+#include "commands/recovery_plan.hpp"
+#include "commands/shared.hpp"
+#include "config/load.hpp"
+#include "failover/sync_names.hpp"
+#include "monitor/observer.hpp"
+#include "os/lock.hpp"
+#include "postgres/lock_keys.hpp"
+#include "postgres/role_settings.hpp"
+#include "server/alter_system.hpp"
+
+namespace pgcm::commands {
+namespace {
+
+// Keeps the addresses of a lost node in pg_hba.conf, for the role pgcm only: its agent must log in to learn of the
+// recovery.
+std::string admit_lost_host_sql(const config::Config& config, const NodeName& lost) {
+    using postgres::Session;
+    std::string addresses =
+        "SELECT address FROM pgcm.client_addresses WHERE node = " + Session::quote_literal(lost.str());
+    for (const auto& [node, host] : agent::member_hosts(config)) {
+        if (node != lost.str()) continue;
+        for (const auto& address : agent::ip_addresses_of(host))
+            addresses += " UNION SELECT " + Session::quote_literal(address);
+    }
+    return fmt::format(
+        "INSERT INTO pgcm.client_addresses SELECT {}, '', address, 'infinity' FROM ({}) a ON CONFLICT DO NOTHING;",
+        Session::quote_literal("lost-host." + lost.str()), addresses);
+}
+
+class RecoverCommand {
+  public:
+    RecoverCommand(asio::io_context& io, config::Config config, const RecoverRequest& request)
+        : io_(io), config_(std::move(config)), request_(request) {}
+
+    asio::awaitable<Result<Recovery>> run() {
+        const auto plan = co_await wait_for_plan();
+        std::optional<RecoverySummary> summary;
+        if (plan) {
+            auto next = recovered_cluster(config_, *plan, view_, agent_state());
+            if (!next) co_return fail(next.error());
+            next_ = std::move(*next);
+            summary = next_.summary;
+            if (auto agreed = request_.agree(recovery_text(*summary)); !agreed) co_return fail(agreed.error());
+
+            const auto done = co_await take_over();
+            operation_lock_.reset();
+            suspension_.reset();
+            if (!done) co_return fail(done.error());
+        } else if (plan.error().obstacle == failover::RecoveryObstacle::already_recovered) {
+            next_.config = config_;
+        } else {
+            co_return fail(recovery_error(plan.error(), view_));
+        }
+
+        const auto done = co_await step("adopt", "wait until the survivors use the new membership and can commit",
+                                        &RecoverCommand::wait_for_cluster);
+        if (!done) co_return fail(done.error());
+        Recovery recovery{std::move(summary), std::move(report_)};
+        co_return recovery;
+    }
+
+  private:
+    using Task = asio::awaitable<Result<void>>;
+    using Plan = tl::expected<failover::RecoveryPlan, failover::RecoveryRefusal>;
+
+    // Until the membership is stored, an interruption leaves the old cluster, whose agent fences the promoted server.
+    Task take_over() {
+        auto done = co_await step("lock", "lock the survivors and check them again", &RecoverCommand::lock_survivors);
+        if (done) done = co_await step("suspend", "suspend the local agent", &RecoverCommand::suspend_agent);
+        if (done) done = co_await step("promote", "promote the local server", &RecoverCommand::promote);
+        if (done) done = co_await step("admit", "let lost hosts learn of the recovery", &RecoverCommand::admit_lost);
+        if (done) done = co_await step("drop_slots", "drop the slots of the lost nodes", &RecoverCommand::drop_slots);
+        if (done) done = co_await step("membership", "store the new membership", &RecoverCommand::store_membership);
+        co_return done;
+    }
+
+    Task step(const char* name, const char* what, Task (RecoverCommand::*work)()) {
+        return run_step(report_, request_.progress, name, what, [this, work] { return (this->*work)(); });
+    }
+
+    State agent_state() const { return agent::load_state(config_.state_dir, boot_id()).state; }
+
+    server::ServerConnection connection_to(const NodeName& node, const std::string& database = {}) {
+        auto conninfo = config_.reach(*config_.find(node));
+        if (!database.empty()) conninfo.set("dbname", database);
+        return {io_.get_executor(), resolver_, std::move(conninfo), node.str(), config_.command_timeout};
+    }
+
+    asio::awaitable<Plan> probe() {
+        monitor::Observer observer(io_.get_executor(), config_, clock_);
+        co_await observer.look(false);
+        view_ = observer.view();
+        co_return failover::plan_recovery(view_, agent_state(), config_.policy);
+    }
+
+    // Right after the loss a primary is still being fenced and restarted, and the lost agents still have sessions.
+    asio::awaitable<Plan> wait_for_plan() {
+        const auto timeout = config_.command_timeout;
+        for (const auto deadline = clock_.now() + timeout;;) {
+            auto plan = co_await probe();
+            if (plan || !is_transient(plan.error().obstacle) || clock_.now() >= deadline) co_return plan;
+            const auto cause = recovery_error(plan.error(), view_).what;
+            if (request_.progress) request_.progress(step_of("check", "wait and retry", StepState::running, cause));
+            co_await server::pause_for(1s);
+
+            // The agent may have stored a newer membership.
+            if (auto fresh = config::load(config_.path); fresh && fresh->local) config_ = std::move(*fresh);
+            config_.command_timeout = timeout;
+        }
+    }
+
+    // Two survivors with the same WAL may both qualify, and hosts may have returned while the operator read the plan.
+    Task lock_survivors() {
+        constexpr int recovery_object = 9;  // unique in this class of locks
+        const auto sql = fmt::format("SELECT pg_catalog.pg_try_advisory_lock({}, {})",
+                                     postgres::lock_keys(config_.cluster).turn_class, recovery_object);
+        for (const auto& node : next_.summary.plan.survivors) {
+            auto& survivor = locked_survivors_.emplace_back(
+                io_.get_executor(), resolver_, config_.reach(*config_.find(node)), node.str(), config_.command_timeout);
+            const auto taken = co_await survivor.get("take the recovery lock on", sql);
+            if (!taken) co_return fail(taken.error());
+            if (taken->single() != "t")
+                co_return fail(ErrorCode::busy, "another recovery is in progress", "pgcm status");
+        }
+
+        const auto plan = co_await probe();
+        if (!plan) co_return fail(recovery_error(plan.error(), view_));
+        if (*plan == next_.summary.plan) co_return Result<void>{};
+        co_return fail(ErrorCode::refused, "cannot recover the cluster: the survivors have changed", "pgcm recover");
+    }
+
+    // With the old membership the agent would fence the promoted server.
+    Task suspend_agent() {
+        suspension_.emplace(config_.state_dir);
+        auto suspended = co_await suspension_->begin("recover", config_.command_timeout);
+        if (!suspended) co_return suspended;
+
+        auto lock = FileLock::take(config_.state_dir + "/operation.lock", "recover");
+        if (!lock) co_return fail(lock.error());
+        operation_lock_ = std::move(*lock);
+        co_return Result<void>{};
+    }
+
+    OperationEvent record(std::string action, EventState state, std::string text) const {
+        OperationEvent event{clock_.wall(), *config_.local,  std::move(action), {}, state,
+                             0ms,           std::move(text), user_name()};
+        (void)agent::append_to_journal(config_.state_dir, output::write_event(event));
+        return event;
+    }
+
+    Task promote() {
+        if (view_.local_node()->role == Role::primary) co_return Result<void>{};
+        agent::Hooks hooks(io_.get_executor(), config_, clock_,
+                           [this](agent::Level level, const std::string& text, const Facts&) {
+                               if (level == agent::Level::error && request_.progress)
+                                   request_.progress(step_of("hook", "a hook failed", StepState::skipped, text));
+                           });
+        if (!hooks.permits(clock_.now())) {
+            const auto veto = co_await hooks.ask();
+            if (veto)
+                co_return fail(ErrorCode::refused, "hooks.before_promote vetoed the recovery: " + *veto,
+                               "resolve what the hook reports, then run `pgcm recover` again");
+        }
+
+        const auto action = "promote " + config_.local->str();
+        hooks.tell(record("promote", EventState::begins, action));
+        agent::LocalNode node(next_.config, clock_, false, {});
+        auto site = node.site(resolver_);
+        server::PromoteRequest promotion{node.peer_slots(true)};
+        const auto done = co_await server::promote(site, std::move(promotion));
+        hooks.tell(done ? record("promote", EventState::done, action)
+                        : record("promote", EventState::failed, done.error().what));
+        co_await hooks.settled();
+        if (!done) co_return fail(done.error());
+        co_return Result<void>{};
+    }
+
+    // Only in a cluster made by `pgcm init` do the agents maintain pg_hba.conf.
+    Task admit_lost() {
+        auto local = connection_to(*config_.local);
+        const auto role = co_await local.get("query", "SELECT pg_catalog.to_regrole('pgcm_join')");
+        if (!role) co_return fail(role.error());
+        if (!role->single()) co_return Result<void>{};
+
+        auto database = connection_to(*config_.local, "pgcm");
+        const auto table = co_await database.get("query", "SELECT pg_catalog.to_regclass('pgcm.client_addresses')");
+        if (!table) co_return fail(table.error());
+        if (!table->single()) co_return Result<void>{};
+
+        std::string sql = "SET TRANSACTION READ WRITE; SET synchronous_commit = local;";
+        for (const auto& lost : next_.summary.plan.lost) sql += admit_lost_host_sql(config_, lost);
+        co_return co_await database.order("store the addresses of the lost hosts on", std::move(sql));
+    }
+
+    Task drop_slots() {
+        if (config_.server.slot.empty()) co_return Result<void>{};
+        std::vector<std::string> slots;
+        for (const auto& lost : next_.summary.plan.lost) slots.push_back(slot_name(config_.server.slot, lost));
+
+        for (auto& survivor : locked_survivors_) {
+            const auto dropped = co_await server::drop_idle_slots(survivor, slots);
+            if (!dropped) co_return fail(dropped.error());
+        }
+        co_return Result<void>{};
+    }
+
+    // One transaction: a lost host that saw the new term without the new membership would continue above that term.
+    std::string membership_sql(const server::ServerFacts& facts) const {
+        PromotionMark mark{agent::promotion_id(), facts.timeline.value_or(Timeline{}), next_.members.edition.term};
+        // A second identifier for one timeline would make the standbys look diverged.
+        if (const auto& last = view_.local_node()->mark; last && last->timeline == mark.timeline) mark.id = last->id;
+
+        auto sql = postgres::keep_setting(postgres::mark_setting, postgres::mark_text(mark, facts.lsn.value_or(Lsn{})));
+        sql += ";" + postgres::keep_setting(postgres::members_setting, config::setting_text(next_.members));
+        if (view_.local_node()->pause) sql += ";" + postgres::keep_setting(postgres::pause_setting, "");
+        return sql;
+    }
+
+    Task store_membership() {
+        auto local = connection_to(*config_.local);
+        const auto facts = co_await server::facts_of(local);
+        if (!facts) co_return fail(facts.error());
+
+        // Commits stay blocked until the membership is stored, unless no agent would unblock them after an
+        // interruption.
+        const bool agent_sets_names = next_.config.policy.sync_mode != SyncMode::off;
+        Result<void> done;
+        if (config_.find(*config_.local)->delay > 0ms)
+            done = co_await server::set_parameter(local.session(), "recovery_min_apply_delay", "0",
+                                                  config_.command_timeout);
+        if (done && !agent_sets_names) done = co_await wait_only_for_survivors(local);
+        std::string sql = membership_sql(*facts);
+        if (done) done = co_await local.order("store the membership on", std::move(sql));
+        if (!done) co_return done;
+
+        record("recover", EventState::done, recovery_text(next_.summary));
+        done = agent::store_recovery(config_, next_.members, agent_state());
+        if (done && agent_sets_names) done = co_await wait_only_for_survivors(local);
+        co_return done;
+    }
+
+    Task wait_only_for_survivors(server::ServerConnection& local) {
+        auto names = failover::sync_names_when_primary(*config_.local, State{}, next_.config.policy).value_or("");
+        if (names == view_.local_node()->synchronous_standby_names) co_return Result<void>{};
+        co_return co_await server::set_synchronous_standby_names(local.session(), std::move(names),
+                                                                 config_.command_timeout);
+    }
+
+    Task wait_for_cluster() {
+        const std::function complete = [this](const View& view) {
+            return failover::is_recovery_complete(view, next_.config.policy);
+        };
+        const bool completed = co_await probe_until(next_.config, config_.command_timeout, complete);
+        if (completed) co_return Result<void>{};
+        co_return fail(ErrorCode::timeout, "the new membership is stored, but the survivors are not ready yet",
+                       "`pgcm status` shows why; `pgcm recover` continues to wait");
+    }
+
+    asio::io_context& io_;
+    config::Config config_;  // with the old membership
+    const RecoverRequest& request_;
+    OperationReport report_{"recover", request_.dry_run, {}};
+    SystemClock clock_;
+    postgres::Resolver resolver_;
+    View view_;
+    RecoveredCluster next_;
+    std::list<server::ServerConnection> locked_survivors_;
+    std::optional<AgentSuspension> suspension_;
+    std::optional<FileLock> operation_lock_;
+};
+
+}  // namespace
+
+Result<Recovery> recover(const config::Config& config, const RecoverRequest& request) {
+    return run_blocking<Recovery>([&](asio::io_context& io) -> asio::awaitable<Result<Recovery>> {
+        RecoverCommand command(io, config, request);
+        co_return co_await command.run();
+    });
+}
+
+}  // namespace pgcm::commands
