@@ -9,8 +9,12 @@
 #include "agent/journal_writer.hpp"
 #include "agent/local_node.hpp"
 #include "agent/state_store.hpp"
+#include "commands/agent_suspension.hpp"
+#include "commands/cluster_wait.hpp"
 #include "commands/shared.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/membership/recovery.hpp"
+#include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
@@ -50,7 +54,12 @@ class Command {
         begins_();
         const auto began = clock_.now();
         note(EventState::begins, began, answer_.action);
+        const bool has_agent = has_session(*answer_.view.local_node(), agent_session(*config_.local));
         auto report = co_await act(*to);
+        if (report && needs_lease() && has_agent && !request_.dry_run) {
+            const auto kept = co_await verify_lease();
+            if (!kept) report = fail(kept.error());
+        }
         const auto failed =
             !report && report.error().code == ErrorCode::interrupted ? EventState::interrupted : EventState::failed;
         note(report ? EventState::done : failed, began, report ? answer_.action : report.error().what);
@@ -127,9 +136,42 @@ class Command {
 
     State known() const { return agent::load_state(config_.state_dir, boot_id()).state; }
 
+    bool needs_lease() const {
+        return request_.kind == ActionKind::promote && config_.policy.quorum == Quorum::majority;
+    }
+
+    // The agent fences a promoted server that does not get the votes.
+    asio::awaitable<Result<void>> verify_lease() {
+        const auto& policy = config_.policy;
+        bool has_votes = false;
+        const auto decided_at = clock_.now() + policy.probe_timeout + 3 * policy.scan_period;
+        const std::function decided = [&](const View& view) {
+            const bool serves = accepts_as(Role::primary, *view.local_node());
+            has_votes = serves && failover::lease_holder(view, policy) == config_.local;
+            return view.at >= decided_at && (has_votes || !serves);
+        };
+        co_await probe_until(config_, 2 * policy.lease_ttl, decided);
+        if (has_votes) co_return Result<void>{};
+        co_return fail(config_.local->str() + " was promoted, but did not get the lease, so its agent fences it",
+                       "`pgcm history` shows why; if the majority is lost for good, run `pgcm recover`");
+    }
+
+    // Under promises a primary with a lower term than its predecessor counts as superseded, and is fenced.
+    Term forced_term() const {
+        const auto state = known();
+        const bool succeeds_lost_primary = state.by_promises && !failover::other_primary(answer_.view);
+        return succeeds_lost_primary ? failover::highest_term(answer_.view, state, config_.policy) + 1 : 0;
+    }
+
     // Refuses, or lets the reasons stand as overridden.
     Result<void> weigh(const NodeName& to) {
         const auto& view = answer_.view;
+        if (needs_lease() && accepts_as(Role::standby, *view.local_node()) && !failover::reaches_majority(view))
+            return fail(ErrorCode::refused,
+                        answer_.action +
+                            ": no majority of the voters is reachable, so the agent would fence the new primary "
+                            "(lease_out_of_reach)",
+                        "start the missing nodes and witnesses, or run `pgcm recover` if they are lost for good");
         answer_.reasons =
             request_.kind == ActionKind::promote  ? failover::against_promotion(view, known(), config_.policy)
             : request_.kind == ActionKind::follow ? failover::against_follow(view, known(), config_.policy, to)
@@ -212,12 +254,20 @@ class Command {
         return text;
     }
 
+    asio::awaitable<Result<OperationReport>> promote(server::Site& site) {
+        AgentSuspension suspension(config_.state_dir);
+        if (forced_term() != 0 && !request_.dry_run) {
+            const auto suspended = co_await suspension.begin("promote", config_.command_timeout);
+            if (!suspended) co_return fail(suspended.error());
+            co_await look();  // the agents may have elected a primary meanwhile
+        }
+        server::PromoteRequest promotion{local_node_.peer_slots(true), {}, agent::promotion_id(), forced_term()};
+        co_return co_await server::promote(site, std::move(promotion));
+    }
+
     asio::awaitable<Result<OperationReport>> act(NodeName to) {
         auto site = local_node_.site(observer_.resolver());
-        if (request_.kind == ActionKind::promote) {
-            server::PromoteRequest promotion{local_node_.peer_slots(true), {}, agent::promotion_id(), 0};
-            co_return co_await server::promote(site, std::move(promotion));
-        }
+        if (request_.kind == ActionKind::promote) co_return co_await promote(site);
         const auto upstream = config_.reach(*config_.find(to));
         if (request_.kind == ActionKind::follow) {
             server::FollowRequest following{to, upstream, local_node_.own_slot(), local_node_.peer_slots(false)};
