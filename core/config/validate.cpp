@@ -394,6 +394,9 @@ void validate_rules(Reader& reader, Config& config) {
     // The locks of a candidate ripen for that long anyway.
     if (!reader.given("timing.failover_after") && policy.quorum == Quorum::majority)
         policy.failover_after = config.lease.ttl;
+    // Clusters that an earlier release has set up keep restarting a crashed primary.
+    if (!reader.given("failover.on_crash") && config.durability != Durability::relaxed)
+        policy.on_crash = OnCrash::automatic;
     derive_sync(reader, config);
     validate_sync(reader, config);
     validate_lease(reader, config);
