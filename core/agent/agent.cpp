@@ -1,6 +1,7 @@
 #include "agent/agent.hpp"
 
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
@@ -95,10 +96,26 @@ void Agent::learn(failover::Learned learned) {
     begin(step(std::move(learned)));
 }
 
+// Results that arrive together share one decision. With one each, a large cluster would keep the agent from acting.
+void Agent::queue_probe_result(bool changed) {
+    if (!pending_probes_) {
+        pending_probes_ = failover::NodeSeen{false};
+        asio::post(io_, [this] { learn(*std::exchange(pending_probes_, std::nullopt)); });
+    }
+    pending_probes_->changed |= changed;
+}
+
 failover::Output Agent::step(failover::Learned learned) {
     const auto began = around_.clock.now();
-    const auto view = look();
-    const failover::Input input{view, std::uniform_real_distribution<double>{}(random_), std::move(learned)};
+    // Copying the probe results is most of the cost of a step that only renews a vote.
+    const bool only_renews = std::holds_alternative<failover::VoterReplied>(learned);
+    if (only_renews && last_view_ && !pending_probes_ && last_view_->host->looked_at == host_.latest().looked_at) {
+        last_view_->at = began;
+        last_view_->taken_at = around_.clock.wall();
+    } else {
+        last_view_ = look();
+    }
+    const failover::Input input{*last_view_, std::uniform_real_distribution<double>{}(random_), std::move(learned)};
     auto output = failover_.step(input);
     if (lease_executor_) lease_executor_->carry_out(output);
     // Nothing comes before a fence.
@@ -256,7 +273,7 @@ asio::awaitable<void> Agent::watch() {
         scans_, inventory_period,
         [this](std::size_t, bool changed) {
             if (changed && !local_accepts()) host_tick_.cancel();
-            learn(failover::NodeSeen{changed});
+            queue_probe_result(changed);
         },
         [this](const std::string& bug) {
             around_.log.say(Level::error, "bug", "restarting a probe that ended with an exception: " + bug);

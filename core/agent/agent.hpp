@@ -52,6 +52,7 @@ class Agent {
 
     View look();
     void publish(const failover::Turn& turn);
+    void queue_probe_result(bool changed);
     void write_state(const State& state);
     void tell_alert(const std::string& event, const Alert& alert);
     void note(std::string action, EventState state, std::string text, milliseconds took = 0ms, std::string step = {});
@@ -102,6 +103,8 @@ class Agent {
     HbaUpdater hba_updater_{io_.get_executor(), config_, observer_.resolver(), around_.clock, around_.log};
 
     failover::Failover failover_;
+    std::optional<View> last_view_;
+    std::optional<failover::NodeSeen> pending_probes_;  // that failover_ has not learned of yet
     LoopPoster poster_;
     std::unique_ptr<LeaseExecutor> lease_executor_;  // null where no lease is used
     std::mt19937_64 random_{std::random_device{}()};

@@ -52,9 +52,11 @@ std::optional<Word> word_of(const NodeName& node, const View& view, const Policy
     const auto session = agent_session(node);
     const auto names = all_nodes(policy);
     std::optional<Word> word;
+    std::optional<std::string_view> parsed;
     const auto listen = [&](const Observation& server) {
         const auto text = server.rules.find(session);
         if (server.reach != Reach::accepting || text == server.rules.end()) return;
+        if (std::exchange(parsed, text->second) == text->second) return;  // most servers show the same text
         auto said = read_word(word_in(text->second), names);
         // Of two the one that promises more is the later one.
         const bool later = word && said.promise && (!word->promise || word->promise->term < said.promise->term);

@@ -78,7 +78,8 @@ Word read_word(std::string_view text, const std::vector<NodeName>& nodes) {
         if (key == "promise" && term)
             for (const auto& node : nodes)
                 if (plain(node) == rest) word.promise = Promise{*term, node};
-        if (const auto lsn = parse_lsn(rest); key == "wal" && term && lsn) word.reached = Progress{*term, *lsn};
+        if (key != "wal" || !term) continue;
+        if (const auto lsn = parse_lsn(rest)) word.reached = Progress{*term, *lsn};
     }
     return word;
 }

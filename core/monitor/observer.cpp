@@ -22,6 +22,7 @@ postgres::Conninfo reach(const config::Config& config, const config::Node& node,
 }
 
 // During an election every agent probes every node as often as it can. That load grows with the square of the nodes.
+// The local server, which shows the status of all agents, gets a fraction of this interval.
 milliseconds min_probe_interval(const config::Config& config) {
     return std::clamp<milliseconds>((std::ssize(config.nodes) - 3) * 40ms, 0ms, config.policy.scan_period / 4);
 }
@@ -42,7 +43,7 @@ std::vector<Target> targets(const config::Config& config, const std::vector<Node
         if (wanted(node.name))
             all.push_back({node.name, reach(config, node, as), false, node.votes ? lock : std::nullopt, remark,
                            node.name == config.local, expiry,
-                           node.name == config.local ? 0ms : min_probe_interval(config)});
+                           min_probe_interval(config) / (node.name == config.local ? 8 : 1)});
     for (const auto& witness : config.witnesses)
         if (wanted(witness.name)) all.push_back({witness.name, config.reach(witness), true, lock});
     return all;
@@ -147,6 +148,7 @@ std::vector<Observation> Prober::nodes(const std::optional<NodeName>& local) con
     std::stable_partition(in_order.begin(), in_order.end(),
                           [&](const NodeProbe* probe) { return probe->latest().node == local; });
     std::vector<Observation> some;
+    some.reserve(nodes.size());
     for (const auto* probe : nodes) {
         const auto* owner = *std::find_if(in_order.begin(), in_order.end(), [&](const NodeProbe* other) {
             return other == probe || other->met_the_same_server(*probe);
@@ -194,6 +196,7 @@ View Observer::view(std::optional<LocalHost> host) const {
     view.local = config_.local;
     view.at = clock_.now();
     view.taken_at = clock_.wall();
+    view.nodes.reserve(config_.nodes.size());
     for (auto& seen : prober_.nodes(config_.local)) {
         const auto* copy = config_.policy.find_copy(seen.node);
         seen.no_vote = copy != nullptr && !copy->votes;

@@ -201,6 +201,7 @@ living = []
 
 
 class Cluster:
+    watch_options = ("--json",)  # for Node.turns()
     expects_conflicts = False  # then healthy() deletes the WAL that a second primary saved, as an operator would
 
     def __init__(self, nodes=3, sync=True, toml=None, sets=None, partitionable=False, folder="cluster", lease=False,
@@ -293,7 +294,7 @@ class Cluster:
             assert node.agent is None, f"the agent of {node.name} runs already"
             node.logged_before = node.agent_log.stat().st_size if node.agent_log.exists() else 0
             with open(node.agent_log, "ab") as log:
-                node.agent = node.launch(node.pgcm(program, "watch", "--json"), env={**os.environ, **environment},
+                node.agent = node.launch(node.pgcm(program, "watch", *self.watch_options), env={**os.environ, **environment},
                                          stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
             (node.dir / "agent.pid").write_text(f"{node.agent.pid}\n")
         for node in nodes or self:

@@ -40,6 +40,7 @@ def new_cluster(size=3, systemd=False, toml=None):
 
 
 def _set_up(cluster, size, toml):
+    cluster.watch_options = ()  # as the package runs the agent
     first = cluster.add_node()
     line = cluster.init(first)
     with open(first.data / "pg_hba.conf", "a") as hba:
