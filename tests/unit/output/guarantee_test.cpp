@@ -36,7 +36,7 @@ TEST(Guarantee, of_two_nodes_depends_on_a_witness) {
     EXPECT_EQ(guarantee_of(policy, 15).tolerated_failures, 0) << "a witness confirms no commit";
     policy.sync_strict = false;
     EXPECT_EQ(guarantee_of(policy, 15).text,
-              "any 1 of 3 voters may fail; commits can be lost if a standby fails too; failover after about 7 s");
+              "any 1 of 3 voters may fail; commits can be lost if a standby fails too; failover after about 7.0 s");
     policy.witnesses.clear();
     policy.quorum = Quorum::any;
     EXPECT_TRUE(guarantee_of(policy, 15).text.ends_with("a network partition can leave two primaries"));
