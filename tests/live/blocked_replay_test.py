@@ -89,7 +89,14 @@ class BlockedReplay(Scenario):
         for _ in range(2):
             self.primary.sql("SELECT pg_switch_wal()", 30)
             self.writer.wait_rows()
+        half_full = self.primary.value("SELECT pg_logical_emit_message(true, '', repeat('x', 8000000))")
+        self.writer.wait_rows()
         self.switch_over()
+
+        new = self.standbys[0]
+        fork = (new.data / f"pg_wal/{new.timeline():08X}.history").read_text().splitlines()[-1].split()[1]
+        self.assertTrue(new.value(f"SELECT pg_walfile_name('{fork}') > pg_walfile_name('{half_full}')"),
+                        "the new timeline begins in a fresh segment")
 
     def test_queries_survive_while_the_primary_stays(self):
         self.block_replay("RecoveryConflictSnapshot")
