@@ -110,9 +110,11 @@ milliseconds promotion_patience(const Policy& policy) {
 
 std::optional<NodeName> lease_holder(const View& view, const Policy& policy) {
     std::map<NodeName, int> votes;
-    for (const auto* voter : view.voters())
-        if (voter->vote && voter->vote->holder && ++votes[*voter->vote->holder] >= majority_of(policy.voters()))
-            return voter->vote->holder;
+    for (const auto* voter : view.voters()) {
+        if (!voter->vote || !voter->vote->holder) continue;
+        const int count = ++votes[*voter->vote->holder];
+        if (count >= majority_of(policy.voters())) return voter->vote->holder;
+    }
     return std::nullopt;
 }
 
