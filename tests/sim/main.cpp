@@ -198,6 +198,8 @@ Options parse(const std::vector<std::string>& words) {
             options.kind = Worlds::growing;
         else if (*word == "--reconfigured")
             options.kind = Worlds::reconfigured;
+        else if (*word == "--defaults")
+            options.kind = Worlds::defaults;
         else if (*word == "--calm")
             options.kind = Worlds::calm;
         else if (*word == "--search")

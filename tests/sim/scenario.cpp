@@ -183,6 +183,25 @@ void draw_ttl(Scenario& scenario) {
         if (dice.chance(0.5)) setting.shorter_ttl[node] = 2000ms;
 }
 
+Setting draw_new_cluster(Dice& dice) {
+    auto s = draw_setting(dice, false);
+    s.nodes = pick(dice, std::vector{3, 3, 3, 3, 4, 5});
+    s.witnesses = 0;
+    s.sync = SyncMode::quorum;
+    s.strict = true;
+    s.two_syncs = s.nodes == 5 ? "abcde" : "";
+    s.on_crash = OnCrash::automatic;
+    s.trust_refused = false;
+    if (dice.chance(0.5)) return s;  // short timings put more elections between the same faults
+
+    const Policy defaults;
+    s.ttl = s.failover_after = defaults.lease_ttl;
+    s.fence_margin = defaults.fence_margin;
+    s.scan_period = defaults.scan_period;
+    s.probe_timeout = defaults.probe_timeout;
+    return s;
+}
+
 // Clusters as people make them, before pgcm comes.
 void draw_adopted(Scenario& scenario) {
     Dice dice{scenario.seed ^ 0xAD0B7};
@@ -362,10 +381,11 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
     Dice dice{seed};
     Scenario scenario;
     scenario.seed = seed;
-    scenario.setting = draw_setting(dice, forging);
-    draw_ttl(scenario);
+    const bool is_new = worlds == Worlds::defaults;
+    scenario.setting = is_new ? draw_new_cluster(dice) : draw_setting(dice, forging);
+    if (!is_new) draw_ttl(scenario);
     if (worlds == Worlds::adopted) draw_adopted(scenario);
-    if (Dice other{seed ^ 0x12}; scenario.setting.strict && other.chance(0.3))
+    if (Dice other{seed ^ 0x12}; !is_new && scenario.setting.strict && other.chance(0.3))
         scenario.setting.older = static_cast<char>('a' + other.below(scenario.setting.nodes));
     const Time until = 2500ms + Time{dice.between(2s, 9s)};
     const int count = 1 + dice.below(7);

@@ -126,6 +126,7 @@ enum class Worlds {
     timers,   // without a lease: what timers alone can keep, which is all but a divided network and hosts that stand
     growing,  // under a lease, while nodes come and go
     reconfigured,  // while cluster-wide keys change
+    defaults,      // strict, as `pgcm init` and `pgcm join` leave a cluster; half of them with the default timings
     calm,          // an hour with the default timings, and what every cluster must bear without a failover
 };
 Scenario draw(std::uint64_t seed, Worlds worlds = Worlds::usual);

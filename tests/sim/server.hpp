@@ -134,7 +134,7 @@ inline constexpr std::size_t records_a_segment = 64;
 
 // Position in the WAL as an LSN; the beginning is not 0/0, which PostgreSQL would call invalid.
 inline Lsn lsn_of(std::size_t records) {
-    return Lsn{0x1000000 + records * 0x100};
+    return Lsn{0x2000000 + records * 0x100};
 }
 
 // How many of which standbys a commit waits for: "ANY k (a, b)" and "*", as pgcm writes them.
