@@ -234,6 +234,7 @@ class HandOver {
 
     // The target has all of its WAL and was promoted with it: there is nothing to compare.
     Detail come_back() {
+        co_await yield_to_first_commit(site_, target_);
         const auto started = co_await site_.server.start_below(*upstream_, site_.command_timeout);
         if (!started) co_return fail(started.error());
         if (request_.peer_slots.empty()) co_return "it is started";

@@ -11,6 +11,7 @@
 #include "server/recovery_conflicts.hpp"
 #include "server/replay_progress.hpp"
 #include "server/slow_archive.hpp"
+#include "server/wal_consumers.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -121,22 +122,6 @@ Detail forget_switchover(ServerConnection& local) {
     co_return with_detail(co_await keep_role_setting(local, postgres::switchover_setting, ""), "cleared");
 }
 
-// The first commit waits until a standby has fetched the new timeline's first segment. An immediate checkpoint would
-// compete with that for the disk, so standbys that are already connected get a moment.
-Detail checkpoint_after_standbys(Site& site, ServerConnection& local) {
-    const auto& clock = site.server.data().clock();
-    const auto position = co_await local.get("query", "SELECT pg_current_wal_flush_lsn()");
-    if (!position) co_return fail(position.error());
-    const auto sql = fmt::format("SELECT bool_or(flush_lsn >= {}) FROM pg_stat_replication",
-                                 postgres::Session::quote_literal(position->single().value_or("0/0")));
-    for (const auto deadline = clock.now() + 300ms; clock.now() < deadline;) {
-        const auto confirmed = co_await local.ask(sql);
-        if (!confirmed || confirmed->single() != "f") break;
-        co_await pause_for(look_interval);
-    }
-    co_return co_await checkpoint_within(local, site.command_timeout);
-}
-
 // A promotion that was asked for comes about whenever the replay ends; nothing but the server's end takes it back.
 Detail take_back(Site& site) {
     constexpr milliseconds timeout = 2s;  // the whole server may hang
@@ -200,6 +185,7 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
     if (done && !request.only_mark)
         done = co_await runner.attempt("forget", "clear a request for a switchover",
                                        [&] { return forget_switchover(local); });
+    if (done && !site.dry_run) co_await yield_to_first_commit(site, local);
     // The slots first: the peers come for them at once, and a checkpoint may take minutes.
     for (const auto& slot : request.slots)
         if (done)
@@ -213,7 +199,7 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
     // So that pg_rewind sees the new timeline (FACTS.md 14).
     if (done)
         done = co_await runner.attempt("checkpoint", "write a checkpoint",
-                                       [&] { return checkpoint_after_standbys(site, local); });
+                                       [&] { return checkpoint_within(local, site.command_timeout); });
     co_return co_await runner.finish(std::move(done));
 }
 

@@ -62,6 +62,20 @@ asio::awaitable<void> disconnect_stalled_consumers(Site& site, WalConsumers cons
     }
 }
 
+asio::awaitable<void> yield_to_first_commit(Site& site, ServerConnection& primary) {
+    const auto& clock = site.server.data().clock();
+    const auto position = co_await primary.ask("SELECT pg_current_wal_flush_lsn()");
+    if (!position) co_return;
+
+    const auto sql = fmt::format("SELECT bool_and(flush_lsn >= {}) FROM pg_stat_replication",
+                                 postgres::Session::quote_literal(position->single().value_or("0/0")));
+    for (const auto deadline = clock.now() + 300ms; clock.now() < deadline;) {
+        const auto confirmed = co_await primary.ask(sql);
+        if (!confirmed || confirmed->single() != "f") co_return;
+        co_await pause_for(look_interval);
+    }
+}
+
 std::string describe_consumers(const std::vector<WalConsumer>& consumers) {
     std::string text;
     for (const auto& consumer : consumers) text += (text.empty() ? "" : ", ") + consumer.description;

@@ -26,6 +26,10 @@ asio::awaitable<Result<WalConsumers>> other_wal_consumers(ServerConnection& prim
 asio::awaitable<void> disconnect_stalled_consumers(Site& site, WalConsumers consumers, milliseconds grace,
                                                    std::vector<WalConsumer>& disconnected);
 
+// The first commit of a new primary waits until standbys have fetched the new timeline's first segment. Slots, a
+// checkpoint or another standby would compete with that, so those that are already connected get a moment.
+asio::awaitable<void> yield_to_first_commit(Site& site, ServerConnection& primary);
+
 std::string describe_consumers(const std::vector<WalConsumer>& consumers);
 
 }  // namespace pgcm::server
