@@ -98,6 +98,10 @@ void Agent::learn(failover::Learned learned) {
 
 // Results that arrive together share one decision. With one each, a large cluster would keep the agent from acting.
 void Agent::queue_probe_result(bool changed) {
+    // A routine result causes no decision, and the next scan includes it.
+    const bool is_awaited = told_.empty() || around_.clock.now() <= probes_awaited_until_;
+    if (!changed && !is_awaited) return;
+
     if (!pending_probes_) {
         pending_probes_ = failover::NodeSeen{false};
         asio::post(io_, [this] { learn(*std::exchange(pending_probes_, std::nullopt)); });
@@ -134,7 +138,10 @@ failover::Output Agent::step(failover::Learned learned) {
         observer_.prober().say(
             failover::with_protocol_version(failover::with_host_alerts(failover_.remark(), own_alerts())));
     }
-    if (output.look_now) observer_.prober().kick();
+    if (output.look_now) {
+        observer_.prober().kick();
+        probes_awaited_until_ = around_.clock.now() + config_.policy.probe_timeout;
+    }
     schedule(output.wake_at);
     if (output.turn) around_.turns.add(around_.clock.now() - began);
     return output;

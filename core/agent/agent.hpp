@@ -105,6 +105,7 @@ class Agent {
     failover::Failover failover_;
     std::optional<View> last_view_;
     std::optional<failover::NodeSeen> pending_probes_;  // that failover_ has not learned of yet
+    BootTime probes_awaited_until_{};                   // since failover_ last asked for them
     LoopPoster poster_;
     std::unique_ptr<LeaseExecutor> lease_executor_;  // null where no lease is used
     std::mt19937_64 random_{std::random_device{}()};
