@@ -75,6 +75,8 @@ def keep_writing(client, places, finds_primary=False):
             if finds_primary:
                 session = close(session)
                 ending.wait(RETRY)
+            elif len(PORTS) > 5:
+                ending.wait(LOGIN)  # else the errors of so many standbys are most of the machine's load
         except (psycopg2.Error, TimeoutError, OSError):
             session, tries = close(session), tries + 1
             ending.wait(RETRY if finds_primary else LOGIN)

@@ -1,6 +1,5 @@
 """Clusters made by `init` and `join` with an application on them, for benchmarks and chaos runs."""
 import contextlib
-import signal
 import subprocess
 
 from cluster import SERVER
@@ -22,14 +21,14 @@ def wait_ready(cluster):
 
 
 @contextlib.contextmanager
-def new_cluster(size=3, systemd=False, toml=None):
-    """On loopback, or from the package on hosts with systemd. `toml` has keys for pgcm.toml on loopback."""
+def new_cluster(size=3, systemd=False):
+    """On loopback, or from the package on hosts with systemd."""
     cluster = DebianCluster(nodes=size, bare=True) if systemd else LocalCluster()
     try:
         if systemd:
             cluster.init_and_join()
         else:
-            _set_up(cluster, size, toml)
+            _set_up(cluster, size)
         wait_ready(cluster)
         yield cluster
     except Exception:
@@ -39,7 +38,7 @@ def new_cluster(size=3, systemd=False, toml=None):
         cluster.remove()
 
 
-def _set_up(cluster, size, toml):
+def _set_up(cluster, size):
     cluster.watch_options = ()  # as the package runs the agent
     first = cluster.add_node()
     line = cluster.init(first)
@@ -48,11 +47,6 @@ def _set_up(cluster, size, toml):
     first.sql("SELECT pg_reload_conf()")
     cluster.start_agents(first)
     cluster.add_standbys(line, size - 1)
-    if toml:
-        wait_ready(cluster)
-        cluster.configure(toml)
-        for node in cluster:
-            node.agent.send_signal(signal.SIGHUP)
 
 
 def _pgbench(node, *words):
