@@ -21,12 +21,18 @@ endfunction()
 pgcm_live_files(default quickstart defaults bootstrap_schema)
 set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pgcm
 
-set(production archive bootstrap readiness second_primary settings site_settings slot_names slow_archive slow_rejoin
-    standby_start switchover_outage wal_consumers)
+set(production archive blocked_replay bootstrap readiness second_primary settings site_settings slot_names
+    slow_archive slow_rejoin standby_start switchover_outage wal_consumers)
 pgcm_live_files(production ${production})
 pgcm_live_files(production state_directory NEEDS root)
+
+set(membership admin cluster_config init_durability membership_change recover witness)
+pgcm_live_files(membership ${membership})
+pgcm_live_files(membership admin_hosts recover_hosts NEEDS hosts)
+set_tests_properties(live_admin_hosts PROPERTIES RUN_SERIAL TRUE)  # it builds the previous release
+
 # init and join take the first free port, which may be that of another test's stopped server.
-foreach(name defaults bootstrap_schema state_directory ${production})
+foreach(name defaults bootstrap_schema state_directory ${production} ${membership})
     set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
 endforeach()
 
