@@ -211,6 +211,12 @@ asio::awaitable<void> HostWatch::look_at_disk() {
 void HostWatch::watch_logins(Observation& local, asio::any_io_executor executor) {
     if (local.reach != Reach::accepting) {
         login_unanswered_since_.reset();  // what was asked of a server that is gone says nothing of the next one
+        // A smart shutdown that began before this agent had a session never ends, because the other agents have theirs.
+        // Only the message tells it from a start. A primary may be in its shutdown checkpoint, and is left alone.
+        const bool shuts_down =
+            local.sqlstate == cannot_connect_now && local.message.find("is shutting down") != std::string::npos;
+        if (shuts_down && latest_.directory_role == DataDirectoryRole::standby)
+            local.sqlstate = failover::waits_for_clients;
         return;
     }
     if (!logs_in_ && clock_.now() >= login_due_) {
