@@ -55,8 +55,8 @@ Output Failover::step(const Input& input) {
     const bool all_seen = std::ranges::find(servers, Reach::unknown, &Observation::reach) == servers.end();
     if (cause != nullptr && all_seen) turn(input, cause, out);
     out.wake_at = look_again_at_;
-    // Together with the probes, so that an idle agent wakes once in a scan_period, and not again for each voter.
-    if (lease_ && std::holds_alternative<ScanPeriodOver>(input.learned)) lease_->renew_all(now);
+    // Together with the probes, so that an idle primary's agent wakes once in a scan_period, not again for each voter.
+    if (lease_ && state_.serving_since && std::holds_alternative<ScanPeriodOver>(input.learned)) lease_->renew_all(now);
     use_lease(now, out);
     return out;
 }

@@ -55,9 +55,18 @@ TEST(Guard, is_not_needed_by_a_server_that_does_not_lead) {
     EXPECT_FALSE(seat.last.turn->guard);
 }
 
+TEST(Lease, is_renewed_together_with_the_probes) {
+    Seat seat;
+    seat.win();
+    seat.now += 300ms;
+    EXPECT_TRUE(seat.learn(HostSeen{}).ask.empty());
+    EXPECT_EQ(seat.learn(ScanPeriodOver{}).ask.size(), 3U);
+}
+
 TEST(Lease, is_renewed_at_once_when_the_server_dies) {
     Seat seat;
     seat.win();
+    seat.now += 10ms;
     seat.be_down();
     seat.turn();
     ASSERT_EQ(seat.last.ask.size(), 3U);
@@ -136,6 +145,7 @@ TEST(LeaseFile, is_written_when_the_votes_change) {
 struct HandingOver : Seat {
     HandingOver() {
         win();
+        now += 10ms;
         be_down();
         turn();
         vote();

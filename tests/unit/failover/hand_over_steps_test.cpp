@@ -22,6 +22,7 @@ struct Primary : SteppedAgent {
     Action hand_over() {
         local().switchover = SwitchoverRequest{"id", called("a"), called("b"), Timeline{1}, {}, {}, WallTime{1h}, {}};
         auto action = begin(ActionKind::switchover);
+        vote();
         learn(HandsOver{called("b")});
         return action;
     }
