@@ -165,6 +165,7 @@ State state_after_recovery(const State& state, Edition version) {
     State fresh;
     fresh.system_identifier = state.system_identifier;
     fresh.promise = state.promise;
+    fresh.promise_is_final = state.promise_is_final;
     fresh.asked = state.asked;
     fresh.follows = state.follows;
     return fresh;

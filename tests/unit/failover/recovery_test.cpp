@@ -146,6 +146,7 @@ TEST_F(Recovery, RepeatedOnlyWhileTheMembershipIsUnchanged) {
 TEST_F(Recovery, StateForgetsTheLostPrimary) {
     state.system_identifier = 7;
     state.promise = Promise{4, called("c")};
+    state.promise_is_final = true;
     state.asked = 3;
     state.follows = PromotionMark{"id", Timeline{2}, 2};
     const auto kept = state;
