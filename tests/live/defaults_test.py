@@ -34,11 +34,22 @@ class Defaults(DefaultCluster):
 
     def test_crashed_server_is_restarted(self):
         timeline, postmaster = self.primary.timeline(), self.primary.postmaster()
+        self.primary.sql("CHECKPOINT", 30)
         with self.application():
             self.primary.crash()
             until("a new postmaster", lambda: self.primary.postmaster() not in (None, postmaster))
         self.assertIs(self.cluster.primary(), self.primary)
         self.assertEqual(self.primary.timeline(), timeline)
+
+    def test_crashed_server_with_a_long_recovery_is_replaced(self):
+        timeline = self.primary.timeline()
+        self.primary.sql("CHECKPOINT", 30)
+        self.primary.sql("CREATE TABLE bulk AS SELECT repeat('x', 1000) FROM generate_series(1, 30000)", 60)
+        until("the standbys replay it", lambda: all(node.value("SELECT to_regclass('bulk')") for node in self.standbys))
+        with self.application():
+            self.primary.crash()
+            new = self.cluster.wait_primary(self.primary)
+        self.assert_promoted_once(new, timeline)
 
     def test_lost_host_is_replaced_and_rejoins(self):
         timeline = self.primary.timeline()
