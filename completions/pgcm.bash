@@ -1,10 +1,10 @@
 # Completion of pgcm for bash; needs nothing beside bash 4.
 
 # The nodes of the configuration, a line each; nothing where there is none. With a third word, which is "$", the
-# witnesses too: they stand after the nodes.
+# witnesses too: they stand after the nodes. With "witnesses" as the fourth, only those.
 _pgcm_nodes() {
     "$1" ${2:+--config "$2"} config show --json 2>/dev/null </dev/null |
-        sed -n -e '/^  "nodes": \[/,'"${3:-/^  \]/}"'{s/^      "name": "\(.*\)",$/\1/;t name' -e 'b' -e ':name' \
+        sed -n -e '/^  "'"${4:-nodes}"'": \[/,'"${3:-/^  \]/}"'{s/^      "name": "\(.*\)",$/\1/;t name' -e 'b' -e ':name' \
             -e 's/\\\(["\\]\)/\1/g;p;}'
 }
 
@@ -23,7 +23,7 @@ _pgcm_files() {
 }
 
 _pgcm() {
-    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover pause resume sync-standby watch serve config history"
+    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover pause resume sync-standby watch serve config history witness recover hba"
     local global="-c --config --json --table -v --verbose -q --quiet --color --timeout -h --help -V --version"
     local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} command='' part='' config='' word i flags=''
     COMPREPLY=()
@@ -38,7 +38,7 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --pgdata)
+            -c | --config | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --pgdata | --durability | --position)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
                 ((++i < COMP_CWORD)) && [[ $word == -c || $word == --config ]] && config=${COMP_WORDS[i]/#\~/$HOME}
                 ;;
@@ -51,16 +51,17 @@ _pgcm() {
         -c | --config | --view | --replay | --journal | --export) _pgcm_files "$cur"; return ;;
         --color) _pgcm_offer "$cur" < <(printf '%s\n' auto always never); return ;;
         --method) _pgcm_offer "$cur" < <(printf '%s\n' auto rewind basebackup pgbackrest barman); return ;;
+        --durability) _pgcm_offer "$cur" < <(printf '%s\n' auto strict relaxed async); return ;;
         --to) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
-        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --pgdata) return ;;
+        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --pgdata | --position) return ;;
     esac
 
     if [[ $cur == -* ]]; then
         case $command in
-            init) flags="--cluster --address --name --pgdata --adopt --restart -n --dry-run -y --yes" ;;
+            init) flags="--cluster --address --name --pgdata --adopt --restart --durability -n --dry-run -y --yes" ;;
             join) flags="--address --name --pgdata -n --dry-run" ;;
             alter) flags="-n --dry-run" ;;
-            remove | rebuild | restart) flags="-n --dry-run -y --yes" ;;
+            remove | rebuild | restart | recover) flags="-n --dry-run -y --yes" ;;
             settings) flags="--restart -n --dry-run -y --yes" ;;
             probe) flags="-i --inventory" ;;
             status) flags="--view -w --watch -i --inventory --plugin" ;;
@@ -74,8 +75,13 @@ _pgcm() {
             sync-standby) flags="-n --dry-run" ;;
             watch) flags="--once -n --dry-run" ;;
             serve) flags="--listen" ;;
-            config) [[ $part == check ]] && flags="--offline" ;;
             history) flags="--since --explain --story --export --journal" ;;
+        esac
+        case "$command $part" in
+            'config check') flags="--offline" ;;
+            'config set' | 'config unset' | 'witness add') flags="-n --dry-run" ;;
+            'witness remove' | 'hba remove') flags="-n --dry-run -y --yes" ;;
+            'hba add') flags="--position -n --dry-run -y --yes" ;;
         esac
         _pgcm_offer "$cur" < <(printf '%s\n' $flags $global)
         return
@@ -86,9 +92,16 @@ _pgcm() {
         alter) [[ -z $part ]] && _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
         remove | rebuild | restart) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
         probe) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config" '$') ;;
+        hba) [[ -z $part ]] && _pgcm_offer "$cur" < <(printf '%s\n' list add remove) ;;
+        witness)
+            case $part in
+                '') _pgcm_offer "$cur" < <(printf '%s\n' add remove) ;;
+                remove) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config" '$' witnesses) ;;
+            esac
+            ;;
         config)
             case $part in
-                '') _pgcm_offer "$cur" < <(printf '%s\n' check show import init) ;;
+                '') _pgcm_offer "$cur" < <(printf '%s\n' check show set unset import init) ;;
                 import) _pgcm_files "$cur" ;;
             esac
             ;;

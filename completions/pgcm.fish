@@ -9,7 +9,7 @@ function __pgcm_words
             continue
         end
         switch $token
-            case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --pgdata
+            case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --pgdata --durability --position
                 set value yes
             case '-*'
             case '*'
@@ -25,20 +25,22 @@ function __pgcm_at
     test (count $words) -ge $last; and test "$words[1..$last]" = "$argv"
 end
 
-# Whether no command was given yet, or, after `config`, no part of it.
+# Whether no command was given yet, or, after the named command, no part of it.
 function __pgcm_needs_command
     test (count (__pgcm_words)) -eq 0
 end
 function __pgcm_needs_part
     set -l words (__pgcm_words)
-    test (count $words) -eq 1; and test $words[1] = config
+    test (count $words) -eq 1; and test $words[1] = $argv[1]
 end
 
 # The nodes of the configuration, a line each; nothing where there is none.
-# With an argument, which is "$", the witnesses too: they stand after the nodes.
+# With an argument, which is "$", the witnesses too: they stand after the nodes. With "witnesses" as the second, only those.
 function __pgcm_nodes
     set -l last '/^  \]/'
     set -q argv[1]; and set last $argv[1]
+    set -l first nodes
+    set -q argv[2]; and set first $argv[2]
     set -l tokens (commandline -opc)
     set -l file
     for i in (seq 2 (count $tokens))
@@ -50,7 +52,7 @@ function __pgcm_nodes
         end
     end
     $tokens[1] $file config show --json 2>/dev/null </dev/null |
-        sed -n -e '/^  "nodes": \[/,'$last'{s/^      "name": "\(.*\)",$/\1/;t name' -e b -e :name \
+        sed -n -e '/^  "'$first'": \[/,'$last'{s/^      "name": "\(.*\)",$/\1/;t name' -e b -e :name \
             -e 's/\\\\\(["\\\\]\)/\1/g;p;}'
 end
 
@@ -85,14 +87,18 @@ complete -c pgcm -n __pgcm_needs_command -a resume -d 'Resume automatic failover
 complete -c pgcm -n __pgcm_needs_command -a sync-standby -d 'Compute synchronous_standby_names and set it'
 complete -c pgcm -n __pgcm_needs_command -a watch -d 'Run the failover agent for the local node'
 complete -c pgcm -n __pgcm_needs_command -a serve -d 'Publish the state of the cluster over HTTP'
-complete -c pgcm -n __pgcm_needs_command -a config -d 'Check, show, import or generate the configuration'
+complete -c pgcm -n __pgcm_needs_command -a config -d 'Check, show, change, import or generate the configuration'
 complete -c pgcm -n __pgcm_needs_command -a history -d 'Show the events and decisions of the local agent'
+complete -c pgcm -n __pgcm_needs_command -a witness -d 'Add or remove a server that only votes'
+complete -c pgcm -n __pgcm_needs_command -a recover -d 'Make the surviving nodes the cluster after the majority is lost'
+complete -c pgcm -n __pgcm_needs_command -a hba -d 'List or change the entries of pg_hba.conf on all nodes'
 
 complete -c pgcm -n '__pgcm_at init' -l cluster -x -d 'Cluster name'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l address -x -d 'Address that the other nodes connect to'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l name -x -d 'Node name'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l pgdata -x -d "The server's data directory"
 complete -c pgcm -n '__pgcm_at init' -l adopt -d 'Only adopt a running server'
+complete -c pgcm -n '__pgcm_at init' -l durability -x -a 'auto strict relaxed async' -d 'When commits wait for a standby'
 complete -c pgcm -n '__pgcm_at init' -l restart -d 'Restart the server if needed, disconnecting its clients'
 complete -c pgcm -n '__pgcm_at settings' -l restart -d 'Restart the servers one at a time if a parameter requires it'
 complete -c pgcm -n '__pgcm_at alter; or __pgcm_at remove; or __pgcm_at rebuild; or __pgcm_at restart' -a '(__pgcm_nodes)' -d Node
@@ -115,16 +121,30 @@ complete -c pgcm -n '__pgcm_at demote' -l method -x -a 'auto rewind basebackup p
 complete -c pgcm -n '__pgcm_at switchover' -l to -x -a '(__pgcm_nodes)' -d 'The standby to promote'
 complete -c pgcm -n '__pgcm_at pause' -l why -x -d 'Reason, shown by pgcm status'
 complete -c pgcm -n '__pgcm_at pause' -l for -x -d 'End the pause after this time'
-complete -c pgcm -n '__pgcm_at init; or __pgcm_at remove; or __pgcm_at rebuild; or __pgcm_at restart; or __pgcm_at settings; or __pgcm_at promote; or __pgcm_at demote; or __pgcm_at switchover' -s y -l yes -d 'Do not prompt for confirmation'
-for command in init join alter remove rebuild restart settings promote demote follow switchover pause resume sync-standby watch
+for command in init remove rebuild restart settings promote demote switchover recover 'witness remove' 'hba add' 'hba remove'
+    complete -c pgcm -n "__pgcm_at $command" -s y -l yes -d 'Do not prompt for confirmation'
+end
+for command in init join alter remove rebuild restart settings promote demote follow switchover pause resume sync-standby watch \
+    recover 'config set' 'config unset' 'witness add' 'witness remove' 'hba add' 'hba remove'
     complete -c pgcm -n "__pgcm_at $command" -s n -l dry-run -d 'Show what would be done, without changing anything'
 end
 complete -c pgcm -n '__pgcm_at watch' -l once -d 'Run one iteration, for cron and timers'
 complete -c pgcm -n '__pgcm_at serve' -l listen -x -d 'Listen here; may be repeated'
 
-complete -c pgcm -n __pgcm_needs_part -a check -d 'Examine the file, this host and all servers'
-complete -c pgcm -n __pgcm_needs_part -a show -d 'Print the effective configuration, secrets masked'
-complete -c pgcm -n __pgcm_needs_part -a import -d 'Print a pgClusterMonitor config.ini as TOML'
+complete -c pgcm -n '__pgcm_needs_part config' -a check -d 'Examine the file, this host and all servers'
+complete -c pgcm -n '__pgcm_needs_part config' -a show -d 'Print the effective configuration, secrets masked'
+complete -c pgcm -n '__pgcm_needs_part config' -a import -d 'Print a pgClusterMonitor config.ini as TOML'
 complete -c pgcm -n '__pgcm_at config check' -l offline -d 'Check the file and this host, without connecting'
-complete -c pgcm -n __pgcm_needs_part -a init -d 'Print a configuration for the cluster that already runs'
+complete -c pgcm -n '__pgcm_needs_part config' -a init -d 'Print a configuration for the cluster that already runs'
 complete -c pgcm -n '__pgcm_at config import' -F
+complete -c pgcm -n '__pgcm_needs_part config' -a set -d 'Set keys for the whole cluster'
+complete -c pgcm -n '__pgcm_needs_part config' -a unset -d 'Remove cluster-wide keys'
+
+complete -c pgcm -n '__pgcm_needs_part witness' -a add -d 'Add a witness'
+complete -c pgcm -n '__pgcm_needs_part witness' -a remove -d 'Remove a witness'
+complete -c pgcm -n '__pgcm_at witness remove' -a '(__pgcm_nodes \$ witnesses)' -d Witness
+
+complete -c pgcm -n '__pgcm_needs_part hba' -a list -d 'Print the entries of each node'
+complete -c pgcm -n '__pgcm_needs_part hba' -a add -d 'Add an entry on all nodes'
+complete -c pgcm -n '__pgcm_needs_part hba' -a remove -d 'Remove an entry on all nodes'
+complete -c pgcm -n '__pgcm_at hba add' -l position -x -d 'Place among the cluster entries'

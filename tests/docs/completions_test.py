@@ -87,15 +87,15 @@ class Completions(unittest.TestCase):
             "pgcm sta": ["status"],
             "pgcm -q --color never sta": ["status"],
             "pgcm -c c.toml config ": told.CONFIG_PARTS,
-            "pgcm config -c c.toml s": ["show"],
+            "pgcm config -c c.toml s": ["show", "set"],
         })
 
     def test_flags(self):
         expected = {"pgcm -": told.spelled(told.GLOBAL)}
         for name in told.COMMANDS:
             expected[f"pgcm {name} -"] = told.spelled(told.GLOBAL) | told.spelled(told.OWN[name])
-        for part in told.CONFIG_PARTS:
-            expected[f"pgcm config {part} -"] = told.spelled(told.GLOBAL) | told.spelled(told.OWN_OF_PARTS[part])
+        for (name, part), own in told.OWN_OF_PARTS.items():
+            expected[f"pgcm {name} {part} -"] = told.spelled(told.GLOBAL) | told.spelled(own)
         self.check(expected)
 
     def test_nodes(self):
@@ -108,6 +108,8 @@ class Completions(unittest.TestCase):
             "pgcm probe --config=c.toml p": ["p1"],
             "pgcm probe -c w.toml ": NODES + WITNESSES,
             "pgcm follow -c w.toml --to ": NODES,
+            "pgcm -c w.toml witness remove ": WITNESSES,
+            "pgcm -c c.toml witness remove ": [],
         })
 
     def test_without_a_configuration_there_are_no_nodes_and_no_words(self):
@@ -115,8 +117,9 @@ class Completions(unittest.TestCase):
 
     def test_each_value(self):
         """Of each flag that takes one, on each command; behind it the line goes on."""
-        words = {"--color": ["auto", "always", "never"], "--method": ["auto", "rewind", "basebackup", "pgbackrest", "barman"]}
-        expected, commands = {}, [(), *((name,) for name in told.COMMANDS), *(("config", part) for part in told.CONFIG_PARTS)]
+        words = {"--color": ["auto", "always", "never"], "--method": ["auto", "rewind", "basebackup", "pgbackrest", "barman"],
+                 "--durability": ["auto", "strict", "relaxed", "async"]}
+        expected, commands = {}, [(), *((name,) for name in told.COMMANDS), *told.OWN_OF_PARTS]
         everywhere = told.values_in_help()
         self.assertEqual(everywhere, {"--config": "FILE", "--color": "WHEN", "--timeout": "DURATION"})
         for command in commands:
@@ -133,11 +136,10 @@ class Completions(unittest.TestCase):
         self.check(expected)
 
     def test_each_argument(self):
-        expected = {f"pgcm -c c.toml {name} ": [] for name in told.COMMANDS}
-        expected |= {f"pgcm -c c.toml config {part} v": [] for part in told.CONFIG_PARTS}
+        expected = {f"pgcm -c c.toml {name} ": told.PARTS[name] for name in told.COMMANDS}
+        expected |= {f"pgcm -c c.toml {name} {part} v": [] for name, part in told.OWN_OF_PARTS}
         expected |= {f"pgcm -c c.toml {name} ": NODES for name in ("alter", "probe", "rebuild", "remove", "restart")}
-        expected |= {"pgcm -c c.toml config ": told.CONFIG_PARTS,
-                     "pgcm -c c.toml config import v": ["view.json"]}
+        expected |= {"pgcm -c c.toml config import v": ["view.json"]}
         self.check(expected)
 
     def test_a_value_is_no_command(self):

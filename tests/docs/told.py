@@ -66,14 +66,19 @@ def spelled(flags):
     return {word for long, short in flags.items() for word in (long, short) if word}
 
 
+def own_flags(*command):
+    return {long: short for long, short in flags_in_help(*command).items() if long != "--help"}
+
+
 COMMANDS = parts_of()
-CONFIG_PARTS = parts_of("config")
+PARTS = {name: parts_of(name) for name in COMMANDS}
+CONFIG_PARTS = PARTS["config"]
 GLOBAL = flags_in_help()
-OWN = {name: {long: short for long, short in flags_in_help(name).items() if long != "--help"} for name in COMMANDS}
-# Of the parts of config; they stand in the page of config.
-OWN_OF_PARTS = {part: {long: short for long, short in flags_in_help("config", part).items() if long != "--help"}
-                for part in CONFIG_PARTS}
-OWN_OF_PAGES = {**OWN, "config": {long: short for own in OWN_OF_PARTS.values() for long, short in own.items()}}
+OWN = {name: own_flags(name) for name in COMMANDS}
+# {("hba", "add"): flags}; the page of the command documents them.
+OWN_OF_PARTS = {(name, part): own_flags(name, part) for name in COMMANDS for part in PARTS[name]}
+OWN_OF_PAGES = {name: OWN[name] | dict(flag for part in PARTS[name] for flag in OWN_OF_PARTS[name, part].items())
+                for name in COMMANDS}
 # {"timing.scan_period"}: what the configuration may hold.
 KEYS_BY_SECTION = re.findall(r'\bsection\("(\w+)"(.*?)(?=\bsection\(|\Z)', read("core/config/keys.cpp"), re.S)
 CONFIG_KEYS = {f"{section}.{key}" for section, keys in KEYS_BY_SECTION

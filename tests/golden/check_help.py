@@ -8,7 +8,8 @@ import sys
 HERE = pathlib.Path(__file__).parent / "help"
 COMMANDS = ["", "probe", "status", "elect", "promote", "demote", "follow", "switchover", "pause",
             "resume", "sync-standby", "watch", "serve", "config",
-            "config check", "config show", "config import", "config init", "history"]
+            "config check", "config show", "config set", "config unset", "config import", "config init", "history",
+            "init", "witness", "witness add", "witness remove", "recover", "hba", "hba list", "hba add", "hba remove"]
 # name: (arguments, exit status); what they print goes to standard error.
 ERRORS = {
     "no-command": ([], 2),
@@ -17,6 +18,7 @@ ERRORS = {
     "missing-value": (["status", "--view"], 2),
     "contradiction": (["status", "--json", "--table"], 2),
     "bad-method": (["demote", "--method", "magic"], 2),
+    "bad-durability": (["init", "--dry-run", "--durability", "magic"], 2),
     "no-such-file": (["-c", "/nonexistent/pgcm.toml", "status"], 2),
     "bad-timeout": (["-c", "/nonexistent/pgcm.toml", "--timeout", "5", "follow"], 2),
     "nothing-near": (["help"], 2),
