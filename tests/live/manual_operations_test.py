@@ -59,7 +59,7 @@ class Operations(Procedures):
         (switchover,) = blocks(OPERATIONS, "Switchover")
         self.p1.sql("CREATE ROLE app LOGIN PASSWORD 'secret'")
         self.p3.machine.put("/root/.pgpass", "*:*:*:app:secret\n", mode="600")
-        self.everywhere(allow)
+        self.enter(self.p2, allow)
         for node in self.cluster:
             self.set_keys(node, CLIENTS, "HAProxy")
         self.reload_everywhere(reload)
@@ -88,14 +88,30 @@ class Operations(Procedures):
         self.assertEqual(self.servers(), before)
 
     def test_4_settings(self):
-        with_restart, with_grant = blocks(OPERATIONS, "Change PostgreSQL settings")
+        with_restart, with_reload = blocks(OPERATIONS, "Change PostgreSQL settings")
         self.at_terminal(self.p2, with_restart)
         self.assert_healthy()
-        self.enter(self.p1, with_grant)
+        self.enter(self.p1, with_reload)
         for node in self.cluster:
             self.assertEqual((node.value("SHOW max_connections"), node.value("SHOW work_mem")), ("200", "16MB"))
 
-        reload, alter = blocks(OPERATIONS, "Change pgcm's configuration")
+    def test_4_hba(self):
+        def entries():
+            return [node.value("SELECT count(*) FROM pg_hba_file_rules WHERE user_name = '{reports}'")
+                    for node in self.cluster]
+        ((add, show, remove),) = blocks(OPERATIONS, "Change pg_hba.conf")
+        self.assertIn("reports", self.enter(self.p2, [add, show])[-1].out)
+        self.assertEqual(entries(), [1, 1, 1])
+        self.enter(self.p3, [remove])
+        self.assertEqual(entries(), [0, 0, 0])
+
+    def test_4_configuration(self):
+        (set_key, show, unset_key), reload, alter = blocks(OPERATIONS, "Change pgcm's configuration")
+        for command, value in ((set_key, "64MB"), (unset_key, "none")):
+            self.enter(self.p2, [command])
+            for output in self.everywhere([show]):
+                self.assertIn(f'max_lag = "{value}"', output.out)
+
         self.reload_everywhere(reload)
         self.assertIn("priority = 200", self.enter(self.p2, alter)[-1].out)
         self.assertNotIn("priority = 200", self.p2.toml.read_text(), "the stored membership overrides the file")
@@ -154,27 +170,58 @@ class Operations(Procedures):
         self.add_node(self.p3)
         self.wait_members(self.p1, "p1", "p2", "p3")
 
-    def test_9_lost_quorum(self):
-        restart, discard, start = blocks(TROUBLESHOOTING, "Lost quorum")
-        self.enter(self.p2, ["systemctl disable pgcm-watch"])
+    def test_9_from_lost_quorum_to_two_nodes_and_a_witness(self):
+        prepare, add, remove = blocks(OPERATIONS, "Add or remove a witness")
+        self.recover_lost_quorum()
+        self.create_witness(self.p3, prepare)
+        self.enter(self.p2, add)
+        self.assertIn("any 1 of 3 voters may fail", self.status(self.p1)["guarantee"]["text"])
+        self.unblock_commits()
+        self.at_terminal(self.p2, remove)
+        self.assertIn("any 1 of 2 nodes may fail", self.status(self.p1)["guarantee"]["text"])
+
+    def boot_as_new_host(self, node):
+        node.machine.boot()
+        self.enter(node, ["pg_dropcluster 15 main", "dpkg --purge pgcm", "rm ~postgres/.pgpass"])
+
+    def recover_lost_quorum(self):
+        ((preview, recover),) = blocks(TROUBLESHOOTING, "Lost quorum")
         for node in (self.p2, self.p3):
+            self.enter(node, ["systemctl disable pgcm-watch"])
             node.machine.power_off()
         until("the primary is fenced, and restarted read-only", lambda: self.p1.role() == "standby")
 
-        self.set_keys(self.p1, TROUBLESHOOTING, "Lost quorum")
-        self.enter(self.p1, restart)
-        until("the promotion", lambda: self.p1.role() == "primary" and self.p1.operation() is None)
-        self.enter(self.p1, discard)
-        self.p1.toml.write_text(self.p1.toml.read_text().replace('quorum = "any"\n', ""))  # it has no other [[node]]
-        self.enter(self.p1, start)
-        self.p1.sql("INSERT INTO kept VALUES (2)", 60)
+        self.enter(self.p1, [preview])
+        self.assertEqual(self.p1.role(), "standby")
+        self.at_terminal(self.p1, [recover])
+        self.p1.sql("INSERT INTO kept VALUES (2)")
 
-        self.p2.machine.boot()
-        self.enter(self.p2, ["pg_dropcluster 15 main", "dpkg --purge pgcm", "rm ~postgres/.pgpass"])  # a new host
+        self.boot_as_new_host(self.p2)
         self.p2.machine.install(package())
         self.add_node(self.p2)
         self.wait_members(self.p1, "p1", "p2")
         self.assertEqual(self.p2.value("SELECT count(*) FROM kept"), 2)
+
+    def create_witness(self, host, prepare):
+        self.boot_as_new_host(host)
+        self.enter(host, ["pg_createcluster 15 main -o 'listen_addresses=*'"])
+        self.cluster.start_server(host)
+        for node in (self.p1, self.p2):
+            self.enter(node, [f"echo {host.address} tools >>/etc/hosts"])
+        password = re.search(r":pgcm:(.*\n)", self.p1.machine.read("/var/lib/postgresql/.pgpass")).group(1)
+        self.enter(host, prepare, stdin=2 * password)
+
+    def unblock_commits(self):
+        (enable,) = blocks("docs/getting-started.md", "Enable strict mode")
+        (disable,) = blocks(TROUBLESHOOTING, "Commits are blocked")
+        self.enter(self.p1, enable)
+        self.wait_members(self.p1, "p1", "p2")
+        self.p2.kill_service_and_server()
+        until("commits wait", lambda: "commits_wait" in [alert["code"] for alert in self.status(self.p1)["alerts"]])
+        self.enter(self.p1, disable)
+        self.p1.sql("INSERT INTO kept VALUES (3)", 60)
+        self.enter(self.p2, ["systemctl start pgcm-watch"])
+        self.wait_members(self.p1, "p1", "p2")
 
 
 if __name__ == "__main__":

@@ -39,19 +39,17 @@ class Setup(Procedures):
         self.assertEqual(writer.lost(new), [])
 
     def enable_strict_mode(self):
-        (reload,) = blocks(START, "Enable strict mode")
-        for node in self.cluster:
-            self.set_keys(node, START, "Enable strict mode")
-        self.reload_everywhere(reload)
-        primary = self.cluster.healthy()
-        until("quorum commit", lambda: primary.value("SHOW synchronous_standby_names").startswith("ANY 1 ("))
+        (enable,) = blocks(START, "Enable strict mode")
+        self.enter(self.cluster["p2"], enable)
+        self.assert_quorum_commit()
+
+    def assert_quorum_commit(self):
+        self.assertRegex(self.cluster.primary().value("SHOW synchronous_standby_names"), r"^ANY 1 \(")
 
     def uninstall(self, unpackaged=None):
-        reload, (disable, purge), restore, drop = blocks(INSTALL, "Uninstall")
+        end_lease, (disable, purge), restore, drop = blocks(INSTALL, "Uninstall")
         before, primary = self.servers(), self.cluster.primary()
-        for node in self.cluster:
-            self.set_keys(node, INSTALL, "Uninstall")
-        self.reload_everywhere(reload)
+        self.enter(primary, end_lease)
         for node in self.cluster:
             if node is unpackaged:
                 self.enter(node, [disable, *blocks(INSTALL, "Without a package")[1]], folder=SOURCE)
@@ -95,8 +93,8 @@ class NewCluster(Setup):
 
     def assert_readme_shows_the_status(self):
         def words(text):
-            """Without what varies between runs: numbers, units, LSNs, and which standby is the synchronous one."""
-            return re.sub(r"\b(\d[\w./:-]*( (m?s|\w*B)\b)?|sync|potential)", "", text).split()
+            """Without what varies between runs: numbers, units and LSNs."""
+            return re.sub(r"\b\d[\w./:-]*( (m?s|\w*B)\b)?", "", text).split()
         (block,) = fenced("README.md", "Start a cluster", "console")
         command, _, shown = block.removeprefix("$ ").partition("\n")
 
@@ -107,9 +105,13 @@ class NewCluster(Setup):
     def test_from_init_to_uninstall(self):
         self.create()
         self.assert_readme_shows_the_status()
-        self.enable_strict_mode()
+        self.assert_quorum_commit()
+        self.enter(self.cluster["p1"], blocks("docs/clients.md", "Allow clients on every node")[0])
         self.fail_over()
         self.uninstall()
+        for node in self.cluster:
+            self.assertRegex((node.conf / "pg_hba.conf").read_text(), r"(?m)^host all app ")
+            self.assertNotIn("cluster entries", (node.conf / "pg_hba.conf").read_text())
 
 
 class Adoption(Setup):
@@ -125,6 +127,7 @@ class Adoption(Setup):
         self.wait_members(p1, "p1", "p2")
         self.assertEqual((p1.postmaster(), (p2.data / "base").stat().st_ino), before)
         self.assertEqual(p1.value("SHOW synchronous_standby_names"), "")
+        self.enable_strict_mode()
 
 
 class ByHand(Setup):
