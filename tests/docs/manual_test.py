@@ -62,8 +62,8 @@ class Manual(unittest.TestCase):
         self.assertLessEqual(codes, set(re.findall(r"^\.It Cm (\w+)", told.read("man/pgcm-codes.7"), re.M)))
 
     def test_every_procedure_has_a_live_test(self):
-        tests = "".join(told.read(f"tests/live/{name}_test.py")
-                        for name in ("manual_setup", "manual_operations", "quickstart"))
+        tests = "".join(told.read(f"tests/live/{name}.py")
+                        for name in ("manual", "manual_setup_test", "manual_operations_test", "quickstart_test"))
         tested = re.findall(r'blocks\([^,]+, "([^"]+)"\)', tests)
         for page, text in PAGES.items():
             if page.name in ("development.md", "benchmarks.md"):  # their commands are the tests themselves

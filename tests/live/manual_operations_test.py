@@ -212,14 +212,14 @@ class Operations(Procedures):
         self.enter(host, prepare, stdin=2 * password)
 
     def unblock_commits(self):
-        (enable,) = blocks("docs/getting-started.md", "Enable strict mode")
         (disable,) = blocks(TROUBLESHOOTING, "Commits are blocked")
-        self.enter(self.p1, enable)
+        self.enable_strict_mode(self.p1)
         self.wait_members(self.p1, "p1", "p2")
         self.p2.kill_service_and_server()
+        self.enter(self.p1, ["systemd-run --uid=postgres psql -c 'INSERT INTO kept VALUES (3)'"])
         until("commits wait", lambda: "commits_wait" in [alert["code"] for alert in self.status(self.p1)["alerts"]])
         self.enter(self.p1, disable)
-        self.p1.sql("INSERT INTO kept VALUES (3)", 60)
+        until("the commit completes", lambda: self.p1.value("SELECT count(*) FROM kept") == 3)
         self.enter(self.p2, ["systemctl start pgcm-watch"])
         self.wait_members(self.p1, "p1", "p2")
 

@@ -38,14 +38,6 @@ class Setup(Procedures):
         self.assertIs(self.cluster.healthy(), new)
         self.assertEqual(writer.lost(new), [])
 
-    def enable_strict_mode(self):
-        (enable,) = blocks(START, "Enable strict mode")
-        self.enter(self.cluster["p2"], enable)
-        self.assert_quorum_commit()
-
-    def assert_quorum_commit(self):
-        self.assertRegex(self.cluster.primary().value("SHOW synchronous_standby_names"), r"^ANY 1 \(")
-
     def uninstall(self, unpackaged=None):
         end_lease, (disable, purge), restore, drop = blocks(INSTALL, "Uninstall")
         before, primary = self.servers(), self.cluster.primary()
@@ -105,7 +97,7 @@ class NewCluster(Setup):
     def test_from_init_to_uninstall(self):
         self.create()
         self.assert_readme_shows_the_status()
-        self.assert_quorum_commit()
+        self.assertRegex(self.cluster["p1"].value("SHOW synchronous_standby_names"), r"^ANY 1 \(")
         self.enter(self.cluster["p1"], blocks("docs/clients.md", "Allow clients on every node")[0])
         self.fail_over()
         self.uninstall()
@@ -127,7 +119,7 @@ class Adoption(Setup):
         self.wait_members(p1, "p1", "p2")
         self.assertEqual((p1.postmaster(), (p2.data / "base").stat().st_ino), before)
         self.assertEqual(p1.value("SHOW synchronous_standby_names"), "")
-        self.enable_strict_mode()
+        self.enable_strict_mode(p1)
 
 
 class ByHand(Setup):
@@ -192,7 +184,7 @@ class ByHand(Setup):
             self.enter(node, start)
         self.cluster.healthy()
         self.assertEqual(self.servers(), before)
-        self.enable_strict_mode()
+        self.enable_strict_mode(p1)
         self.fail_over()
         self.uninstall(unpackaged=p3)
 
