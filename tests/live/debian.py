@@ -200,7 +200,7 @@ class DebianCluster(Cluster):
         line = first.shell("sudo pgcm init --yes").expect(0).out
         self._psql(first, "CREATE ROLE root SUPERUSER LOGIN")
         for node in others:
-            node.shell(line).expect(0)
+            node.shell(line, seconds=180).expect(0)
         for node in self:
             node.shell(f"echo 'host postgres client {NETWORK}.254/32 scram-sha-256' >>/etc/postgresql/{MAIN}/pg_hba.conf").expect(0)
             node.sql("SELECT pg_reload_conf()")
