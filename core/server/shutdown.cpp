@@ -21,8 +21,7 @@ bool Shutdown::gone() const {
 
 // SIGINT goes only to a process that is certainly the postmaster, because it has children. A backend would cancel its
 // wait for a standby and acknowledge the commit (FACTS.md 35).
-void Shutdown::shut_down_fast() const {
-    const auto running = processes();
+void Shutdown::shut_down_fast(const std::vector<int>& running) const {
     const auto postmaster = postmaster_among(running);
     if (postmaster && running.size() > 1)
         signal_server_process(*postmaster, directory_, SIGINT);
@@ -54,7 +53,7 @@ asio::awaitable<Result<void>> Shutdown::bring_down(BootTime immediate_at, BootTi
         else if (now >= immediate_at)
             quit_server(running, directory_);
         else if (!is_exiting)
-            shut_down_fast();
+            shut_down_fast(running);
         auto limit = now + signal_again;
         for (const auto deadline : {immediate_at, kill_at, give_up_at})
             if (deadline > now) limit = std::min(limit, deadline);

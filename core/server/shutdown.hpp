@@ -21,7 +21,7 @@ class Shutdown {
   private:
     asio::awaitable<void> one_ends_before(BootTime limit);
     std::vector<int> processes() const { return server_processes(directory_); }
-    void shut_down_fast() const;
+    void shut_down_fast(const std::vector<int>& running) const;
 
     const ServedDirectory& directory_;
     const Clock& clock_;
