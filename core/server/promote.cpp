@@ -122,6 +122,16 @@ Detail forget_switchover(ServerConnection& local) {
     co_return with_detail(co_await keep_role_setting(local, postgres::switchover_setting, ""), "cleared");
 }
 
+// Backups copy postgresql.auto.conf, and cannot be restored with the number of an earlier timeline in it.
+asio::awaitable<void> unpin_target_timeline(Site& site, OperationRunner& runner, ServerConnection& local) {
+    const auto pinned = co_await local.ask("SELECT current_setting('recovery_target_timeline') ~ '^[0-9]'");
+    if (!pinned || pinned->single() != "t") co_return;
+
+    Parameters current{{"recovery_target_timeline", "current"}};
+    const auto written = co_await site.server.data().set_parameters(std::move(current));
+    if (!written) runner.skip("timeline", "reset recovery_target_timeline", written.error().what);
+}
+
 // A promotion that was asked for comes about whenever the replay ends; nothing but the server's end takes it back.
 Detail take_back(Site& site) {
     constexpr milliseconds timeout = 2s;  // the whole server may hang
@@ -195,6 +205,7 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
         // After a promotion that was taken back this fails, and the restarted server keeps the suspension.
         const auto resumed = co_await resume_archive(site, local);
         if (done && !resumed) runner.skip("resume_archive", "resume restore_command", resumed.error().what);
+        if (done) co_await unpin_target_timeline(site, runner, local);
     }
     // So that pg_rewind sees the new timeline (FACTS.md 14).
     if (done)
