@@ -28,6 +28,19 @@ std::string too_few_voters(const Policy& target, const View& view) {
                        target.voters());
 }
 
+// The first version of this change overrides the files, and the second needs a majority that has replayed the first.
+// Stuck in between, the cluster would leave the operator no way to unblock commits.
+std::string against_ending_strict(const ChangeRequest& request, const View& view) {
+    const auto& current = request.current;
+    if (current.quorum != Quorum::majority || !current.sync_strict || request.target.sync_strict) return {};
+
+    const auto receiving = std::ranges::count_if(
+        view.servers(), [&](const Observation* node) { return streams(*node, *view.find(request.primary), current); });
+    const auto witnesses = std::ranges::count(view.witnesses, Reach::accepting, &Observation::reach);
+    if (1 + receiving + witnesses >= majority_of(current.voters())) return {};
+    return "too few standbys stream to receive it; set sync.strict = false in each pgcm.toml instead";
+}
+
 std::string absent_agent(const Observation& primary, const std::vector<NodePolicy>& nodes) {
     for (const auto& node : nodes)
         if (!primary.rules.contains(agent_session(node.name)))
@@ -41,8 +54,12 @@ std::string against_request(const ChangeRequest& request, const View& view) {
     const auto& primary = *view.find(request.primary);
     const auto& target = request.target;
 
-    std::vector<std::string> obstacles{too_few_voters(target, view)};
-    if (tightens_commits(request)) obstacles.push_back(against_replication(primary, target, Lsn{}));
+    std::vector<std::string> obstacles{too_few_voters(target, view), against_ending_strict(request, view)};
+    if (tightens_commits(request)) {
+        auto& why = obstacles.emplace_back(against_replication(primary, target, Lsn{}));
+        if (!why.empty() && request.current.sync_mode == SyncMode::off)
+            why += "; to give standbys their node names, first run `pgcm config set sync.mode=quorum`";
+    }
     if (request.needs_upgraded_agents) {
         obstacles.push_back(outdated_agent(view));
         obstacles.push_back(absent_agent(primary, {*target.find(request.primary)}));

@@ -106,6 +106,29 @@ TEST(MembersChecks, refuse_what_would_stop_the_primary_or_its_commits) {
               "only 1 of 2 voters would be reachable, and the primary needs a majority");
 }
 
+TEST(MembersChecks, refuse_to_end_strict_mode_if_no_majority_would_learn_of_it) {
+    const auto refuses = [](const Policy& current, const Policy& target, std::size_t streaming) {
+        auto view = healthy_view(current);
+        view.nodes[0].replicas->resize(streaming);
+        return against_request(change_of(current, target), view).starts_with("too few standbys stream");
+    };
+    EXPECT_TRUE(refuses(cluster_of(0b111, 1), cluster_of(0b111), 0));
+    EXPECT_FALSE(refuses(cluster_of(0b111, 1), cluster_of(0b111), 1));
+    EXPECT_FALSE(refuses(cluster_of(0b111, 1), cluster_of(0b111, 1), 0));
+    EXPECT_FALSE(refuses(cluster_of(0b111), cluster_of(0b111), 0));
+    EXPECT_FALSE(refuses(cluster_of(0b11, 1), cluster_of(0b11), 0));
+    EXPECT_FALSE(refuses(cluster_of(0b11, 1, {called("w")}), cluster_of(0b11, 0, {called("w")}), 0));
+}
+
+TEST(MembersChecks, explain_how_unmanaged_standbys_get_their_names) {
+    auto request = change_of(cluster_of(0b111), cluster_of(0b111, 1));
+    request.current.sync_mode = SyncMode::off;
+    auto view = healthy_view(request.current);
+    EXPECT_EQ(against_request(request, view), "");
+    for (auto& replica : *view.nodes[0].replicas) replica.application_name = "15/main";
+    EXPECT_TRUE(against_request(request, view).ends_with("first run `pgcm config set sync.mode=quorum`"));
+}
+
 TEST(MembersChecks, refuse_what_an_agent_could_misread) {
     auto request = change_of(cluster_of(0b11), cluster_of(0b11));
     auto view = healthy_view(request.current);
