@@ -77,7 +77,7 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
         case ActionKind::mark: return await_promotion(std::move(done), 0);
         case ActionKind::rejoin: return rejoin(number_of(*action.node), std::move(done));
         case ActionKind::follow:
-            return step(8ms, [this, done, to = number_of(*action.node)] {
+            return step(8ms, [this, done, to = number_of(*action.node), compares = action.value.empty()] {
                 auto& server = world_.server(node_);
                 if (server.state != ServerState::up || server.primary) return done(&failed);
                 // The WAL of both is compared first.
@@ -86,6 +86,7 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                 const auto n = server.wal.size();
                 const bool same = n <= source.wal.size() && (n == 0 || server.wal[n - 1] == source.wal[n - 1]);
                 if (source.state == ServerState::up && !same) return done(&parted);
+                if (compares && !same) return done(&failed);  // the source went down before the comparison
                 world_.server(to).slots[static_cast<std::size_t>(node_)] = true;
                 server.slots = server.attached;  // what other standbys had here and do not use is dropped
                 world_.point_at(node_, to, mine_told(done));
