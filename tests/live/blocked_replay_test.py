@@ -18,7 +18,7 @@ WAIT_EVENT = "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'star
 
 class BlockedReplay(Scenario):
     def make_cluster(self):
-        cluster = self.enterClassContext(new_cluster(toml={"sync.mode": '"quorum"', "sync.strict": "true"}))
+        cluster = self.enterClassContext(new_cluster())
         for node in cluster:
             node.sql("ALTER SYSTEM SET max_standby_streaming_delay = -1")
             node.sql("ALTER SYSTEM SET autovacuum = off")  # it could conflict with the bystanders
