@@ -128,6 +128,12 @@ Fate try_mutant(int mutant, const std::string& tests) {
     return status == 0 ? Fate::no_test_fails : Fate::noticed;
 }
 
+Fate try_quick_tests_first(int mutant, const std::string& tests) {
+    if (tests.empty()) return Fate::no_test_has_it;
+    const auto fate = try_mutant(mutant, tests + "-*Worlds*:Members.*");
+    return fate == Fate::noticed ? fate : try_mutant(mutant, tests);
+}
+
 // By its number. Of several that read the same in a file, all but the first have a number of their own.
 std::vector<std::string> lines_of_mutants() {
     std::vector<std::string> lines;
@@ -263,7 +269,7 @@ int run(std::vector<std::string> words) {
         }
     }
     bool well = in_parallel(mutants, [&](int mutant) {
-        fates[mutant] = try_mutant(mutant, concerns->tests_of(mutant));
+        fates[mutant] = try_quick_tests_first(mutant, concerns->tests_of(mutant));
         return true;
     });
 
