@@ -27,7 +27,9 @@ Reasons against_upstream(const View& view, const State& state, const Policy& pol
     const auto holder = policy.quorum == Quorum::majority ? lease_holder(view, policy) : std::nullopt;
     if (holder && holder != to) return {{Rule::lease_held_elsewhere, holder, {}}};
     // Another one was elected after it, and the local node may have the only copy of what that one acknowledged.
-    if (!state.by_promises || term_of(*upstream).value_or(0) >= bound_by_wal(state)) return {};
+    auto latest = bound_by_wal(state);
+    for (const auto& node : view.nodes) latest = std::max(latest, term_of(node).value_or(0));
+    if (!state.by_promises || term_of(*upstream).value_or(0) >= latest) return {};
     Facts facts;
     if (upstream->timeline) facts.push_back({"timeline", to_string(*upstream->timeline)});
     if (state.last_timeline) facts.push_back({"last_timeline", to_string(*state.last_timeline)});

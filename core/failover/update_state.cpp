@@ -138,11 +138,20 @@ void track_lockout(State& state, const View& view, const Policy& policy) {
         state.locked_out = true;
 }
 
+// PROTOCOL.md, "Failover by promises", rule 3. While its agent was down, the node may have acknowledged commits to a
+// primary that the agent has never seen.
+void bind_to_local_wal(State& state, const View& view) {
+    const auto* local = view.local_node();
+    if (!state.by_promises || local == nullptr || local->role != Role::standby) return;
+    if (term_of(*local) > bound_by_wal(state)) state.follows = local->mark;
+}
+
 }  // namespace
 
 State update_state(const State& before, const View& view, const Policy& policy) {
     State state = before;
-    const auto serving = leading(view, before, policy);
+    bind_to_local_wal(state, view);
+    const auto serving = leading(view, state, policy);
     track_self_promotion(state, view, policy, serving);
     if (serving.size() != 1 || serving.front()->node != state.last_primary) state.backed_since.clear();
     if (serving.size() == 1) learn_from_primary(state, *serving.front(), view.at);
