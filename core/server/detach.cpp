@@ -126,6 +126,12 @@ Detail end_stream(Site& site, ServerConnection& local) {
     auto done = co_await alter_and_reload(local.session(), changed, site.command_timeout);
     bool archive_suspended = false;
     if (done) done = co_await prove_end(site, archive_suspended);
+    // A call of restore_command that never returns keeps the startup process from loading any setting. A restarted
+    // server has no old stream, and must not call it again before it streams.
+    if (!done && done.error().code == ErrorCode::timeout && archive_suspended) {
+        done = co_await restart_standby(site, local);
+        co_return with_detail(done, before);
+    }
     // After a failure here, the next promote or follow resumes it.
     if (archive_suspended) (void)co_await resume_archive(site, local);
     co_return with_detail(done, before);
