@@ -241,7 +241,6 @@ int run(std::vector<std::string> words) {
     auto* concerns = new Concerns;  // gtest ends it
     const auto sound = end_of(begin([&] {
         testing::UnitTest::GetInstance()->listeners().Append(concerns);
-        GTEST_FLAG_SET(brief, true);
         return RUN_ALL_TESTS();
     }));
     if (sound != 0) return 1;
@@ -300,6 +299,7 @@ File::File(std::string name, std::vector<Mutant> mutants)
 }  // namespace pgcm::mutants
 
 int main(int argc, char** argv) {
+    GTEST_FLAG_SET(brief, true);
     testing::InitGoogleTest(&argc, argv);
     if (argc == 2 && std::string_view(argv[1]) == "--safety") return pgcm::mutants::run_safety();
     return pgcm::mutants::run({argv + 1, argv + argc});
