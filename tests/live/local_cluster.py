@@ -79,7 +79,7 @@ class LocalCluster(Cluster):
     def join(self, node, line):
         """Returns what the command printed."""
         _, code, _, _, _, address = line.split()  # echo CODE | pgcm join ADDRESS
-        output = self.pgcm(node, "join", address, *node.options, stdin=code + "\n")
+        output = self.pgcm(node, "join", address, *node.options, stdin=code + "\n", seconds=180)
         if output.code == 0:
             node.read_address()
         return output
