@@ -21,7 +21,8 @@ endfunction()
 pgcm_live_files(default quickstart defaults bootstrap_schema)
 set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pgcm
 
-set(production archive blocked_replay bootstrap readiness second_primary settings site_settings slot_names
+set(production archive blocked_replay bootstrap forked_segment
+    readiness second_primary settings site_settings slot_names
     slow_archive slow_rejoin smart_shutdown standby_start switchover_outage wal_consumers)
 pgcm_live_files(production ${production})
 pgcm_live_files(production state_directory NEEDS root)

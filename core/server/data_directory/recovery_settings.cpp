@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "os/files.hpp"
+#include "server/data_directory/forked_segment.hpp"
 #include "server/data_directory/wal_archive.hpp"
 #include "server/data_directory/wal_files.hpp"
 
@@ -88,6 +89,7 @@ Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout) {
     if (!standby) return fail(standby.error());
     if (!*standby) return {};
     if (auto cleared = clear_recovery_targets(place); !cleared) return cleared;
+    if (auto completed = complete_forked_segment(place.data_dir, place.bin_dir); !completed) return completed;
 
     const auto settings = configured_all(place, {"restore_command", "recovery_target_timeline"});
     const auto target = choose_target_timeline(place, settings.at("restore_command"), timeout);
