@@ -5,6 +5,8 @@
 namespace pgcm::failover {
 namespace {
 
+constexpr const char* newer_membership = "it has a newer membership version";
+
 // How often a candidate asks for a lock that is not free yet.
 nanoseconds poll_period(const Policy& policy, const LeaseWish& wish) {
     return std::min<nanoseconds>(policy.scan_period, wish.soon ? 10ms : 100ms);
@@ -66,6 +68,8 @@ QuorumLease::QuorumLease(Policy policy, LeaseRecord inherited) : policy_(std::mo
 bool QuorumLease::is_renewing(BootTime now) const {
     const auto inherited = inherited_until();
     if (!inherited || now >= *inherited) return false;
+    // Only the agent that loads that membership can renew such a vote, and it needs the time that is left.
+    if (std::ranges::count(locks_, newer_membership, &Lock::trouble) > 0) return false;
     if (began_ && now - *began_ >= *inherited - now) return false;
     return std::ranges::any_of(locks_, [&](const Lock& lock) { return lock.inherited_until > now && !counts(lock); });
 }
@@ -334,7 +338,7 @@ void QuorumLease::answered(std::size_t voter, const VoterQuestion& ask, const Vo
     }
     // By a newer list the majority may be another one (PROTOCOL.md, "Members").
     if (answer.held && answer.members > policy_.members) {
-        broken(voter, "it has a newer membership version", now);
+        broken(voter, newer_membership, now);
         const bool leads = has_majority(now);
         if (!leads) lock.due.reset();  // the session ends, and the lock is free for others
         return;

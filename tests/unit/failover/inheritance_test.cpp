@@ -64,6 +64,15 @@ TEST(Inheritance, is_left_to_the_next_agent_in_time) {
     EXPECT_FALSE(round.rules.is_renewing(round.now));
 }
 
+TEST(Inheritance, is_left_to_the_next_agent_at_once_if_the_membership_has_changed_again) {
+    Round round(three(), left_behind(start + 6s));
+    for (auto& voter : round.voters) voter.members = Edition{4, 2};
+    round.wish(LeaseWishKind::keep);
+    round.settle();
+    EXPECT_FALSE(round.leads());
+    EXPECT_FALSE(round.rules.is_renewing(round.now));
+}
+
 TEST(Inheritance, can_be_refused) {
     Round round(three(), left_behind(start + 6s));
     round.rules.disinherit();
