@@ -103,6 +103,13 @@ TEST(PersistFirst, a_promotion_waits_until_its_term_is_on_disk) {
     EXPECT_TRUE(agent.last.look_now) << "the probes announce the promotion";
 }
 
+TEST(PersistFirst, a_promotion_records_the_timeline_that_it_leaves_even_if_the_term_was_known) {
+    PromisingAgent agent;
+    agent.local().timeline = agent.local().mark->timeline = Timeline{2};
+    agent.begin_promotion();
+    EXPECT_EQ(agent.state().follows.value().timeline, Timeline{2});
+}
+
 TEST(PersistFirst, a_promotion_records_the_term_of_the_timeline_that_it_leaves) {
     PromisingAgent agent;
     agent.local().timeline = Timeline{2};

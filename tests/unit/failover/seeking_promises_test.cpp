@@ -84,6 +84,9 @@ TEST_F(TheCandidatesTerm, IsReleasedWhenAPrimaryIsBackAndNoPromotionIsPending) {
 
     state.promotes = Promoted{Timeline{2}, 6, *view.host->postmaster_pid};
     EXPECT_EQ(status().free, 0U);
+
+    ask(7);
+    EXPECT_EQ(status().free, 0U) << "releasing 7 would release 6 too";
 }
 
 TEST_F(TheCandidatesTerm, IsNotTakenAsPromisedBecauseOfLocksOfAnotherTerm) {
