@@ -233,6 +233,9 @@ class Init {
     std::string plan() const {
         auto text = fmt::format("Server {} will be the first node of cluster \"{}\", at address {}.", server_.called(),
                                 config_.cluster, address_);
+        if (keeps_configuration_)
+            text = fmt::format("Cluster \"{}\" keeps its data and configuration, and gets a new invitation.",
+                               config_.cluster);
         if (!server_.exists) text += "\nIt does not exist yet, and will be created.";
         if (!state_.standbys.empty())
             text += fmt::format(

@@ -40,7 +40,8 @@ asio::awaitable<Result<void>> check_new_witness(const config::Config& config, co
     WitnessSession session(executor, config, witness);
     const auto facts = co_await server::facts_of(session.server);
     if (!facts)
-        co_return refuse(facts.error().what, "prepare its role, database and pg_hba.conf as in: man pgcm-witness");
+        co_return refuse(facts.error().what,
+                         "prepare its role, database, listen_addresses and pg_hba.conf as in: man pgcm-witness");
     if (facts->system_identifier == cluster_system(view))
         co_return refuse("it is a server of this cluster", use_another);
     if (facts->in_recovery) co_return refuse("it is a standby", use_another);

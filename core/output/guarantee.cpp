@@ -112,7 +112,12 @@ Guarantee guarantee_of(const Policy& policy, const View& view) {
 
     const auto pause = pause_of(view);
     servers.paused = pause && holds(*pause, view);
-    return guarantee_under(policy, servers);
+    auto guarantee = guarantee_under(policy, servers);
+
+    const auto voters = view.voters();
+    const auto failed = std::ssize(voters) - std::ranges::count(voters, Reach::accepting, &Observation::reach);
+    if (failed > 0) guarantee.text += "; unreachable already: " + std::to_string(failed);
+    return guarantee;
 }
 
 std::string guarantee_text(const Guarantee& guarantee, const Style& style) {

@@ -60,6 +60,9 @@ TEST(Guarantee, needs_a_primary_that_waits) {
         primary.synchronous_standby_names = names;
         EXPECT_EQ(guarantee_of(strict_policy(3), view).lossless, lossless) << names;
     }
+    EXPECT_TRUE(guarantee_of(strict_policy(3), view).text.ends_with("500 ms"));
+    view.nodes.emplace_back().reach = Reach::silent;
+    EXPECT_TRUE(guarantee_of(strict_policy(3), view).text.ends_with("500 ms; unreachable already: 1"));
 }
 
 }  // namespace
