@@ -10,8 +10,8 @@
 #include <thread>
 
 #include "agent/data_directory_lock.hpp"
-#include "failover/membership/members.hpp"
 #include "agent/recovery.hpp"
+#include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
 #include "http/server.hpp"
 #include "os/clock.hpp"
