@@ -101,6 +101,7 @@ Command add_init(CLI::App& app, Options& options) {
     command->add_flag("--restart", flags->request.restart,
                       "Restart the server for new settings even if clients are connected");
     std::vector<std::pair<std::string, std::optional<config::Durability>>> durabilities;
+    durabilities.reserve(enum_names<config::Durability>.size());
     for (const auto& [value, name] : enum_names<config::Durability>) durabilities.emplace_back(name, value);
     add_choice(*command, "--durability", flags->request.durability, durabilities,
                "auto (default: strict from three nodes on), strict, relaxed or async")
