@@ -3,6 +3,7 @@
 
 PGCM_TEST_ROUNDS sets the number of reboots in each test.
 """
+import json
 import os
 import time
 
@@ -26,8 +27,12 @@ class Reboot(Scenario):
         until("quorum commits", lambda: primary.value("SHOW synchronous_standby_names") == 'ANY 1 ("p2", "p3")')
         return cluster
 
+    def boot_of(self, node):
+        return json.loads((node.state / "state.json").read_text())["boot_id"]
+
     def reboot_primary(self, cut):
         old = self.cluster.healthy()
+        first_boot = self.boot_of(old)
         # A client waits for its commit until the server is gone, so it sees every acknowledgement.
         with Clients(self.cluster, patience=15, finder=WRITERS, login_timeout=2) as clients:
             connected = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'client'"
@@ -50,6 +55,7 @@ class Reboot(Scenario):
         old.machine.boot()
         self.assertIs(self.cluster.healthy(), new)
         until(f"{old.name} has all rows", lambda: not clients.lost(old))
+        until("the agent drops the timers of the last boot", lambda: self.boot_of(old) != first_boot)
 
     def test_on_a_healthy_network(self):
         for _ in range(ROUNDS):

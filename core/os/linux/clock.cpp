@@ -26,6 +26,11 @@ std::string boot_id() {
     std::ifstream file("/proc/sys/kernel/random/boot_id");
     std::string id;
     std::getline(file, id);
+
+    // A restarted container may show the kernel's id again, while its time namespace has restarted the clock.
+    std::ifstream offsets("/proc/self/timens_offsets");
+    for (std::string name, whole, fraction; !id.empty() && offsets >> name >> whole >> fraction;)
+        if (name == "boottime" && whole != "0") id += "/" + whole;
     return id;
 }
 
