@@ -11,6 +11,7 @@ from waiting import until
 
 class HalfFetchedSegment(DefaultCluster):
     size = 2
+    fetched_bytes = 131072  # the walreceiver's first message
 
     def test_the_standby_starts_and_takes_over(self):
         standby = self.standbys[0]
@@ -23,11 +24,11 @@ class HalfFetchedSegment(DefaultCluster):
         signal_all([standby.postmaster()], signal.SIGINT)
         until("a clean shutdown", lambda: not standby.postmaster())
 
-        # What the walreceiver leaves after its first message on timeline 2.
+        # What the walreceiver leaves on timeline 2.
         wal = standby.data / "pg_wal"
         old = (wal / segment).read_bytes()
         for name, content in {"00000002.history": f"1\t{fork}\tno recovery target specified\n".encode(),
-                              "00000002" + segment[8:]: old[:131072].ljust(len(old), b"\0")}.items():
+                              "00000002" + segment[8:]: old[:self.fetched_bytes].ljust(len(old), b"\0")}.items():
             (wal / name).write_bytes(content)
             shutil.chown(wal / name, wal.owner(), wal.group())
 
@@ -36,6 +37,10 @@ class HalfFetchedSegment(DefaultCluster):
         self.assertEqual(standby.value("SELECT count(*) FROM kept"), 10000)
         self.cluster.start_agents(self.primary)
         self.assertIs(self.cluster.healthy(), standby)
+
+
+class EmptySegment(HalfFetchedSegment):
+    fetched_bytes = 0
 
 
 if __name__ == "__main__":
