@@ -105,6 +105,7 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                 if (!reached || standby.state != ServerState::up || standby.primary) return done(&failed);
                 world_.server(node_).slots[static_cast<std::size_t>(node)] = true;
                 world_.point_at(node, node_, mine_told(done));
+                step(10s, [done] { done(&failed); });  // tcp_user_timeout, if the standby's host is lost meanwhile
             });
         case ActionKind::restart:
         case ActionKind::give_way: return world_.shut_down(node_, mine(of_this_work([done] { done(nullptr); })));
