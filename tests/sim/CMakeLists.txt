@@ -29,7 +29,7 @@ endif()
 # The same seeds in every run, so that the result depends on the code alone.
 math(EXPR sample "${worlds} / 20")
 pgcm_sim_test(fixed_usual default sim --worlds ${sample})
-foreach(kind adopted timers growing reconfigured defaults)
+foreach(kind adopted timers growing witnessed reconfigured defaults)
     pgcm_sim_test(fixed_${kind} default sim --${kind} --worlds ${sample})
 endforeach()
 
@@ -39,6 +39,7 @@ pgcm_sim_test(adopted_worlds random sim --adopted --worlds ${worlds})
 pgcm_sim_test(worlds_without_lease random sim --timers --worlds ${worlds})
 math(EXPR growing "${worlds} / 2")  # they are longer
 pgcm_sim_test(growing_worlds random sim --growing --worlds ${growing})
+pgcm_sim_test(witnessed_worlds random sim --witnessed --worlds ${growing})
 pgcm_sim_test(reconfigured_worlds random sim --reconfigured --worlds ${growing})
 
 # Ten hours with the default timings, and what every cluster must bear: nobody takes over.

@@ -28,7 +28,8 @@ Policy policy_of(const Setting& s, int local, const Members& members) {
             policy.nodes.push_back(
                 {node_name(i), 100, false, {{node_name(i).str(), 5432}}, Setting::has(members.counted, i)});
     policy.members = members.edition;
-    for (int i = s.nodes; i < s.nodes + s.witnesses; ++i) policy.witnesses.push_back(node_name(i));
+    for (int i = s.nodes; i < s.nodes + s.witnesses; ++i)
+        if (members.has(i)) policy.witnesses.push_back(node_name(i));
     policy.scan_period = s.scan_period;
     policy.probe_timeout = s.probe_timeout;
     policy.failover_after = s.failover_after;
@@ -140,6 +141,15 @@ void Agent::start() {
     look_at_host();
     tick();
     beat();
+    if (members_.proposed_witness) test_witness_login(*members_.proposed_witness);
+}
+
+void Agent::test_witness_login(int witness) {
+    const auto log_in = [this, witness](Server& /*server*/) {
+        world_.witness_logins[witness].push_back(node_name(node_));
+        return Came::answer;
+    };
+    call(witness, log_in, [](Came /*came*/) {});
 }
 
 void Agent::kill() {
@@ -185,9 +195,10 @@ const View& Agent::view() {
     view_.taken_at = date_of(world_, node_);
     view_.host->resumed = world_.host(node_).resumed;
     view_.host->disk_error = world_.host(node_).disk_full ? "no space is left" : "";
-    if (static_cast<int>(members_.nodes.size()) == world_.nodes()) return view_;
+    if (std::ssize(voters_) == world_.count()) return view_;
     shown_ = view_;
-    std::erase_if(shown_.nodes, [this](const Observation& node) { return !members_.has(number_of(node.node)); });
+    for (auto* group : {&shown_.nodes, &shown_.witnesses})
+        std::erase_if(*group, [this](const Observation& node) { return !members_.has(number_of(node.node)); });
     return shown_;
 }
 

@@ -81,6 +81,7 @@ class Agent {
 
     void look_for_members(const View& seen);
     void adopt_members();
+    void test_witness_login(int witness);
 
     void ask_voter(const failover::VoterRequest& request);
     void check_death(const NodeName& holder);

@@ -32,7 +32,7 @@ void Agent::look_at_all() {
 }
 
 void Agent::probe(std::size_t target) {
-    if (!runs() || (static_cast<int>(target) < world_.nodes() && !members_.has(static_cast<int>(target)))) return;
+    if (!runs() || !members_.has(static_cast<int>(target))) return;
     auto& look = looks_[target];
     if (std::exchange(look.asking, true)) {
         look.again = true;

@@ -196,6 +196,8 @@ Options parse(const std::vector<std::string>& words) {
             options.kind = Worlds::timers;
         else if (*word == "--growing")
             options.kind = Worlds::growing;
+        else if (*word == "--witnessed")
+            options.kind = Worlds::witnessed;
         else if (*word == "--reconfigured")
             options.kind = Worlds::reconfigured;
         else if (*word == "--defaults")

@@ -28,6 +28,7 @@ int number_of_member(const NodeName& name) {
 
 // Without the temporary edits of an interrupted change.
 Members intended(Members members) {
+    members.proposed_witness.reset();
     if (const auto unfinished = std::exchange(members.transition, std::nullopt))
         for (const auto& name : unfinished->asynchronous) add(members.counted, number_of_member(name));
     return members;
@@ -35,6 +36,13 @@ Members intended(Members members) {
 
 Members with_node(Members members, int node, bool present) {
     for (auto* nodes : {&members.nodes, &members.counted}) (present ? add : erase)(*nodes, node);
+    return members;
+}
+
+// A cluster without a lease gets one with its third voter, and loses it again.
+Members with_witness(Members members, int witness, bool present, const Setting& setting) {
+    (present ? add : erase)(members.witnesses, witness);
+    if (setting.quorum == Quorum::any) members.rules->quorum = present ? Quorum::majority : Quorum::any;
     return members;
 }
 
@@ -63,8 +71,8 @@ bool has_enough_standbys(const Members& members) {
 
 Members first_members(const Setting& setting) {
     Members members;
-    for (int node = 0; node < setting.nodes; ++node)
-        if (!Setting::has(setting.outside, node)) add(members.nodes, node);
+    for (int host = 0; host < setting.nodes + setting.witnesses; ++host)
+        if (!Setting::has(setting.outside, host)) add(host < setting.nodes ? members.nodes : members.witnesses, host);
     members.counted = members.nodes;
     if (setting.reconfigured != Reconfigured::nothing)
         members.rules = {{setting.sync, 1, setting.strict}, false, setting.ttl, setting.quorum};
@@ -75,6 +83,7 @@ struct World::Change {
     Fault order;
     int host = 0, node = 0;  // where the command runs, and who comes or goes
     bool adds = false;
+    bool of_witness = false;
     bool killed = false;
     Members list;  // the newest version
     Members original, target;
@@ -93,6 +102,7 @@ struct World::Change {
         const auto& [base, transition, proposes_witness] = store.version;
         auto members = base == Base::stored ? list : base == Base::target ? target : original;
         members.edition = store.edition;
+        members.proposed_witness = proposes_witness ? std::optional(node) : std::nullopt;
         if (!transition) return members;
 
         members.transition = transition;
@@ -154,11 +164,14 @@ void World::start_change(const Fault& fault, int node, const std::optional<Membe
         c.list = members_at(server(number_of_member(newest->node)));
 
     c.original = intended(c.list);
-    const bool changes_nodes = fault.kind == FaultKind::change_members;
-    if (changes_nodes) {
+    const bool changes_voters = fault.kind == FaultKind::change_members;
+    c.of_witness = changes_voters && c.node >= nodes();
+    if (changes_voters) {
         c.adds = interrupted ? interrupted->has(c.node) : !c.list.has(c.node);
-        c.target = with_node(c.original, c.node, c.adds);
-        if (!c.adds && (voters(c.target) < 3 || c.target.nodes.size() < 2)) return;
+        c.target =
+            c.of_witness ? with_witness(c.original, c.node, c.adds, setting) : with_node(c.original, c.node, c.adds);
+        const bool needs_lease = setting.quorum == Quorum::majority;
+        if (!c.adds && ((needs_lease && voters(c.target) < 3) || c.target.nodes.size() < 2)) return;
     } else {
         c.target = with_rule_switched(c.original, static_cast<RuleChange>(fault.other), setting);
         if (interrupted) c.target.rules = interrupted->rules;
@@ -169,7 +182,7 @@ void World::start_change(const Fault& fault, int node, const std::optional<Membe
     if (serving.size() != 1 || !has_enough_standbys(c.target)) return;
     c.primary = number_of_member(serving.front()->node);
     c.life = server(c.primary).life;
-    if (changes_nodes && c.primary == c.node) return;
+    if (changes_voters && c.primary == c.node) return;
     if (const auto other = turns_[c.primary].lock(); other && other->life == c.life) return;  // busy
     turns_[c.primary] = change;
 
@@ -177,16 +190,28 @@ void World::start_change(const Fault& fault, int node, const std::optional<Membe
                                               .target = policy_of(setting, node, c.target),
                                               .primary = node_name(c.primary),
                                               .unfinished = c.list.transition,
-                                              .needs_upgraded_agents = !changes_nodes,
-                                              .drops_slot = changes_nodes && !c.adds,
+                                              .needs_upgraded_agents = !changes_voters || (c.of_witness && c.adds),
+                                              .drops_slot = changes_voters && !c.of_witness && !c.adds,
                                               .timeout = patience});
     note("by hand " + name_of_host(node) +
-         (changes_nodes ? (c.adds ? " adds " : " removes ") + name_of_host(c.node)
-                        : " changes " + std::string{name_of(static_cast<RuleChange>(fault.other))}));
-    if (c.adds)
-        prepare_copy(change);
-    else
+         (changes_voters ? (c.adds ? " adds " : " removes ") + name_of_host(c.node)
+                         : " changes " + std::string{name_of(static_cast<RuleChange>(fault.other))}));
+    if (!c.adds || (c.of_witness && c.list.has(c.node)))
         advance(change);
+    else if (c.of_witness)
+        prepare_witness(change);
+    else
+        prepare_copy(change);
+}
+
+// The command connects to a new witness, and replaces the record of an earlier membership there.
+void World::prepare_witness(const Changing& change) {
+    send(change->host, change->node, [this, change] {
+        if (server(change->node).state != ServerState::up) return;
+        witness_records.erase(change->node);
+        witness_logins.erase(change->node);
+        send(change->node, change->host, [this, change] { advance(change); });
+    });
 }
 
 // Whoever joins has the data first, and streams.
@@ -219,7 +244,10 @@ void World::advance(const Changing& change) {
     }
     if (std::holds_alternative<Machine::DropSlot>(instruction))
         server(c.primary).slots[static_cast<std::size_t>(c.node)] = false;
-    if (!std::holds_alternative<Machine::Wait>(instruction)) return advance(change);
+    const bool reads_logins = std::holds_alternative<Machine::ReadWitnessLogins>(instruction);
+    if (reads_logins && linked(c.host, c.node) && server(c.node).state == ServerState::up)
+        c.machine->witness_logins(witness_logins[c.node]);
+    if (!reads_logins && !std::holds_alternative<Machine::Wait>(instruction)) return advance(change);
     at_command(change, between_looks, [this](const Changing& it) { advance(it); });
 }
 
@@ -228,8 +256,8 @@ void World::write_list(const Changing& change, const Members& list) {
         send(it->host, it->primary, [this, it, list] {
             const auto& primary = server(it->primary);
             if (primary.life != it->life || !primary.writable()) return finish(it);
-            note("the list " + to_string(list.edition) + " is " + list.nodes + ", and commits may wait for " +
-                 list.counted + (list.transition ? ", in transition" : ""));
+            note("the list " + to_string(list.edition) + " is " + list.nodes + list.witnesses +
+                 ", and commits may wait for " + list.counted + (list.transition ? ", in transition" : ""));
             keep(it->primary, {FaultKind::change_members, {}, {}, list});
             if (!policy_of(setting, it->primary, list).sync_strict) setting.strict = false;
             mended_at_ = std::max(mended_at_, schedule.now() + 1s);  // all agents begin anew
@@ -256,7 +284,8 @@ void World::record_on_witness(const Changing& change, int witness) {
 void World::finish(const Changing& change) {
     const bool succeeded = change->machine->is_done();
     if (succeeded) note("the change is complete");
-    if (change->adds && change->list.has(change->node) && (succeeded || dice.chance(0.5))) begin_agent(change->node);
+    const bool adds_node = change->adds && !change->of_witness;
+    if (adds_node && change->list.has(change->node) && (succeeded || dice.chance(0.5))) begin_agent(change->node);
     if (!succeeded || setting.strict || !change->policy(*this).sync_strict) return;
 
     // The guarantee begins, and covers all earlier commits that the primary has.

@@ -104,7 +104,7 @@ View look_around(World& world, int node, const Members& members) {
     view.host.emplace().network = Network::up;
     view.host->resumed = world.host(node).resumed;
     for (int i = 0; i < world.count(); ++i) {
-        if (i < world.nodes() && !members.has(i)) continue;
+        if (!members.has(i)) continue;
         auto& server = world.server(i);
         const auto& there = world.host(i);
         Observation seen;

@@ -294,6 +294,15 @@ Scenario draw_quorum_changes(std::uint64_t seed, Dice& dice) {
     return scenario;
 }
 
+void draw_faults_of_change(Scenario& scenario, Dice& dice, Time began) {
+    for (int faults = dice.below(4); faults > 0; --faults) {
+        auto fault = draw_fault(dice, scenario.setting, 5s, false);
+        fault.at = began + (dice.chance(0.5) ? dice.between(-300ms, 1s) : dice.between(1s, 6s));
+        if (dice.chance(0.15)) fault.kind = FaultKind::kill_command;
+        scenario.faults.push_back(fault);
+    }
+}
+
 // Most faults strike while a change is in progress.
 Scenario draw_reconfigured(std::uint64_t seed) {
     using R = RuleChange;
@@ -322,12 +331,47 @@ Scenario draw_reconfigured(std::uint64_t seed) {
                 {at, FaultKind::change_rules, dice.below(s.nodes), static_cast<int>(pick(dice, rules)), 0s});
         else
             scenario.faults.push_back({at, FaultKind::change_members, dice.below(2), 1 + dice.below(3), 0s});
-        for (int faults = dice.below(4); faults > 0; --faults) {
-            auto fault = draw_fault(dice, s, 5s, false);
-            fault.at = at + (dice.chance(0.5) ? dice.between(-300ms, 1s) : dice.between(1s, 6s));
-            if (dice.chance(0.15)) fault.kind = FaultKind::kill_command;
-            scenario.faults.push_back(fault);
-        }
+        draw_faults_of_change(scenario, dice, at);
+        at += dice.between(4s, 10s);
+    }
+    std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
+    scenario.heals_at = at + 2s;
+    return scenario;
+}
+
+// The witness of two nodes introduces the lease, and its removal abolishes it.
+Scenario draw_third_voter(std::uint64_t seed, Dice& dice) {
+    auto scenario = draw_quorum_changes(seed, dice);
+    auto& s = scenario.setting;
+    s.nodes = 2;
+    s.witnesses = 1;
+    s.outside = "c";
+    for (auto& fault : scenario.faults) {
+        if (fault.node != the_primary) fault.node %= s.nodes;
+        fault.other %= s.nodes;
+        if (fault.kind == FaultKind::change_rules)
+            fault = {fault.at, FaultKind::change_members, fault.node, s.nodes, 0s};
+    }
+    return scenario;
+}
+
+// Most faults strike while a witness is added or removed.
+Scenario draw_witnessed(std::uint64_t seed) {
+    Dice dice{seed ^ 0x3177E55};
+    if (dice.chance(0.2)) return draw_third_voter(seed, dice);
+
+    Scenario scenario;
+    scenario.seed = seed;
+    auto& s = scenario.setting = draw_setting(dice, false);
+    s.nodes = pick(dice, std::vector{2, 2, 3, 4});
+    s.witnesses = 3;
+    s.outside = static_cast<char>('a' + s.nodes + s.witnesses - 1);
+
+    Time at = 2500ms;
+    for (int changes = 1 + dice.below(4); changes > 0; --changes) {
+        const int witness = s.nodes + dice.below(s.witnesses);
+        scenario.faults.push_back({at, FaultKind::change_members, dice.below(s.nodes), witness, 0s});
+        draw_faults_of_change(scenario, dice, at);
         at += dice.between(4s, 10s);
     }
     std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
@@ -376,6 +420,7 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
     if (worlds == Worlds::timers) return draw_without_lease(seed);
     if (worlds == Worlds::calm) return draw_calm(seed);
     if (worlds == Worlds::growing) return draw_growing(seed);
+    if (worlds == Worlds::witnessed) return draw_witnessed(seed);
     if (worlds == Worlds::reconfigured) return draw_reconfigured(seed);
     const bool forging = worlds == Worlds::forging;
     Dice dice{seed};

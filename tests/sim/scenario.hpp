@@ -42,7 +42,7 @@ enum class FaultKind {
     forge_refusals,     // a firewall answers for `node` that its ports are closed
     pause_cluster,      // pgcm pause; resumed after `lasts`, or over by itself then
     switchover,         // pgcm switchover --to `other`, given up after `lasts`
-    change_members,     // pgcm join or pgcm remove of `other`, begun on `node`
+    change_members,     // pgcm join, remove or witness with `other`, begun on `node`
     pgcm_promote,       // by hand on `node`, as are those that follow; nothing is forced
     pgcm_demote,        // with a method of its own where `other` is odd
     pgcm_follow,
@@ -91,7 +91,7 @@ struct Setting {
     std::string misnamed;    // made by pg_basebackup -R: the walreceiver is called "walreceiver"
     std::string unreadable;  // pgcm's role is no member of pg_monitor there
     std::string older;       // PostgreSQL 12 runs there, which cannot promise: the lease decides
-    std::string outside;     // no members at first: standbys without an agent
+    std::string outside;     // no members at first: standbys without an agent, and witnesses
     // Commits go on waiting by the old synchronous_standby_names for a while after the new ones are shown.
     bool late_names = false;
     bool calm = false;  // nothing in it is a reason for a failover
@@ -120,11 +120,12 @@ struct Scenario {
 };
 
 enum class Worlds {
-    usual,    // under a lease
-    adopted,  // under a lease, in a cluster that others made: names, roles and files differ
-    forging,  // firewalls may forge refusals, and they are trusted
-    timers,   // without a lease: what timers alone can keep, which is all but a divided network and hosts that stand
-    growing,  // under a lease, while nodes come and go
+    usual,      // under a lease
+    adopted,    // under a lease, in a cluster that others made: names, roles and files differ
+    forging,    // firewalls may forge refusals, and they are trusted
+    timers,     // without a lease: what timers alone can keep, which is all but a divided network and hosts that stand
+    growing,    // under a lease, while nodes come and go
+    witnessed,  // while witnesses come and go
     reconfigured,  // while cluster-wide keys change
     defaults,      // strict, as `pgcm init` and `pgcm join` leave a cluster; half of them with the default timings
     calm,          // an hour with the default timings, and what every cluster must bear without a failover

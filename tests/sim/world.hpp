@@ -74,11 +74,13 @@ struct Host {
     bool runs_command() const { return on && command_since == boots; }
 };
 
-// The list that the cluster keeps of its members, nodes as letters; the witnesses are always the same.
+// The list that the cluster keeps of its members, hosts as letters.
 struct Members {
     Edition edition;
     std::string nodes;
     std::string counted;  // those that commits may wait for
+    std::string witnesses;
+    std::optional<int> proposed_witness;  // has no vote yet
     // The cluster-wide keys; without them each node has those of the Setting.
     struct Rules {
         SyncRules sync;
@@ -88,7 +90,7 @@ struct Members {
     };
     std::optional<Rules> rules;
     std::optional<Transition> transition;
-    bool has(int node) const { return Setting::has(nodes, node); }
+    bool has(int host) const { return Setting::has(nodes, host) || Setting::has(witnesses, host); }
 };
 Members first_members(const Setting& setting);
 
@@ -127,6 +129,7 @@ class World {
     std::vector<PromotionMark> marks;
     std::vector<Order> orders;
     std::map<int, Edition> witness_records;
+    std::map<int, std::vector<NodeName>> witness_logins;  // of the agents, on a proposed witness
 
     int nodes() const { return setting.nodes; }
     int count() const { return setting.nodes + setting.witnesses; }
@@ -192,6 +195,7 @@ class World {
     bool strike_members(const Fault& fault, int node);
     void at_command(const Changing& change, Time delay, std::function<void(const Changing&)> what);
     void prepare_copy(const Changing& change);
+    void prepare_witness(const Changing& change);
     void start_change(const Fault& fault, int node, const std::optional<Members>& interrupted);
     void kill_change(Time repeat_after);
     void advance(const Changing& change);
@@ -244,8 +248,10 @@ class World {
     bool writer_counts(int node) const;
     // Of the voters by whose list the node's agent works.
     int majority(int node) const;
-    bool is_voter(const Members& members, int host) const { return host >= nodes() || members.has(host); }
-    int voters(const Members& members) const { return static_cast<int>(members.nodes.size()) + setting.witnesses; }
+    bool is_voter(const Members& members, int host) const { return members.has(host); }
+    int voters(const Members& members) const {
+        return static_cast<int>(members.nodes.size() + members.witnesses.size());
+    }
     Time unleased_for() const;
     Time longest_vote() const;
     void check_backed(int node);
