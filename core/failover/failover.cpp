@@ -120,6 +120,10 @@ const char* Failover::learn(const HookReplied& reply, BootTime now, Output& /*ou
 const char* Failover::learn(const HandsOver& hands_over, BootTime now, Output& /*out*/) {
     state_.hands_over_to = hands_over.to;
     state_.hands_over_since = now;
+    // The server is proven stopped. It may run again as a standby before an inspection shows that, and must not be
+    // fenced then. Inspections that began earlier are outdated.
+    state_.serving_since.reset();
+    if (state_.local_down_since) state_.local_down_since = now;
     return "hand over";
 }
 

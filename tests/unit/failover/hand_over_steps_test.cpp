@@ -37,6 +37,24 @@ TEST(HandOverSteps, are_cancelled_only_by_a_later_probe_that_finds_the_primary_r
     EXPECT_FALSE(agent.failover.hands_over());
 }
 
+TEST(HandOverSteps, leave_nothing_to_fence_though_no_inspection_saw_the_server_stopped) {
+    Primary agent;
+    agent.local().switchover = SwitchoverRequest{"id", called("a"), called("b"), Timeline{1}, {}, {}, WallTime{1h}, {}};
+    const auto switchover = agent.begin(ActionKind::switchover);
+    agent.local().reach = Reach::refused;
+    agent.turn();  // the server is still shutting down
+
+    agent.now += 100ms;
+    agent.learn(HandsOver{called("b")});
+    agent.learn(LeaseFileWritten{});
+    agent.vote();
+    agent.learn(ActionEnded{switchover});
+    agent.show_votes_for("b", 9);
+    agent.learn(NodeSeen{true});
+    EXPECT_FALSE(agent.state().serving_since);
+    EXPECT_FALSE(agent.begins(ActionKind::fence));
+}
+
 TEST(HandOverSteps, end_with_a_failed_switchover_whose_cause_is_recorded) {
     Primary agent;
     const auto switchover = agent.hand_over();
