@@ -144,7 +144,8 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
     turn.guard = guard_;
     has_turned_ = true;
     if (has_come_through(turn.view)) settle_what_helped(turn.decision);
-    promise(turn.decision, now);
+    // A probe from before a repoint may show a stream from the candidate, while the node acknowledges to a primary.
+    if (!is_outcome_unseen(turn.view)) promise(turn.decision, now);
     say(turn.decision.says, now, out);
     auto actions = to_begin(turn.view, turn.decision);
     if (!actions.empty() && is_ready_for(actions.front(), turn.view)) {
@@ -180,8 +181,7 @@ Decision Failover::decide_on(View& view, double random) {
     assert_invariants(view, state_, policy_, decision);
     const bool fences = !decision.actions.empty() && is_fence(decision.actions.front());
     // What was seen of the local server from before the last action is no reason to let the lease go, or the guard.
-    const auto* local = view.local_node();
-    const bool outcome_unseen = acted_at_ && local != nullptr && local->asked_at < *acted_at_ && !fences;
+    const bool outcome_unseen = is_outcome_unseen(view) && !fences;
     if (lease_ && inheritance_judged_ && !outcome_unseen) lease_->wish(decision.wish, view.at, random);
     if (decision.fence_at || !outcome_unseen) set_guard(decision, fences);
     return decision;
@@ -247,6 +247,12 @@ bool Failover::keeps_what_binds() const {
 
 // --- actions
 
+// A probe of the local node from before the end of the last action does not show its outcome.
+bool Failover::is_outcome_unseen(const View& view) const {
+    const auto* local = view.local_node();
+    return local != nullptr && local->asked_at < acted_at_;
+}
+
 // The actions that may begin now: none while others run or before their outcome was seen. Fencing waits for nothing.
 std::vector<Action> Failover::to_begin(const View& view, const Decision& decision) const {
     if (!acts_ || fencing_) return {};
@@ -255,10 +261,9 @@ std::vector<Action> Failover::to_begin(const View& view, const Decision& decisio
         return outcome_seen ? decision.actions : std::vector<Action>{};
     }
     if (busy_) return {};
-    // What was seen of the local node before the last action ended says nothing of what came of it.
+    if (is_outcome_unseen(view)) return {};
+    // Where the server is down, the same holds for the data directory.
     const auto* local = view.local_node();
-    if (acted_at_ && local != nullptr && local->asked_at < *acted_at_) return {};
-    // Nor does what was seen of the data directory, where the server is down.
     const bool down = local != nullptr && local->reach != Reach::accepting;
     if (acted_at_ && down && view.host && view.host->looked_at < *acted_at_) return {};
     // Such an action removes its request from the primary. An older probe still shows it, and it would run twice.

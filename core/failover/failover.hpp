@@ -147,6 +147,7 @@ class Failover {
     void turn(const Input& input, std::string cause, Output& out);
     Decision decide_on(View& view, double random);
     void set_guard(const Decision& decision, bool fences);
+    bool is_outcome_unseen(const View& view) const;
     std::vector<Action> to_begin(const View& view, const Decision& decision) const;
     void begin(Action action, BootTime now, Output& out);
     void end(const Action& action, const std::optional<Error>& error, BootTime now);

@@ -37,6 +37,27 @@ TEST(PersistFirst, a_promise_is_neither_published_nor_followed_before_it_is_on_d
     EXPECT_FALSE(agent.state().promotes);
 }
 
+TEST(PersistFirst, no_promise_rests_on_a_probe_from_before_the_last_repoint) {
+    PromisingAgent agent;
+    agent.b().reach = Reach::accepting;
+    agent.b().mark = agent.local().mark;
+    agent.show_votes_for("b", 5);
+    agent.local().upstream = Address{"c", 5432};
+    agent.local().wal_receiver = WalReceiver{"streaming", "c", 5432, {}, Timeline{1}, 0ms};
+    const auto back_to_b = agent.begin(ActionKind::follow);
+    agent.now += 1ms;
+    agent.learn(ActionEnded{back_to_b});
+
+    // The node acknowledges to b again, but its last probe still shows the stream from c.
+    agent.b().reach = Reach::stalled;
+    agent.c_reports("misses_primary above=6 promise=6:c wal=5:0/5000");
+    agent.learn(NodeSeen{true});
+    EXPECT_FALSE(agent.state().promise);
+
+    agent.turn();
+    EXPECT_EQ(agent.state().promise, (Promise{6, called("c")}));
+}
+
 TEST(PersistFirst, a_failed_write_allows_nothing_and_is_repeated_at_the_next_scan) {
     Promiser agent;
     EXPECT_FALSE(agent.learn(StateWritten{false}).state) << "a full disk must not cause a busy loop";
