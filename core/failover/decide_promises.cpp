@@ -79,15 +79,25 @@ bool can_turn(const DecisionContext& context, const NodeName& to) {
            local.timeline == candidate->timeline && !other_mark(local.mark, candidate->mark);
 }
 
+// Without the term of the local WAL, only the position on a timeline of the same number can be compared.
+bool has_no_less_wal(const DecisionContext& context, const Observation& candidate, const Progress& reached) {
+    const auto& local = context.local;
+    if (const auto own = progress_of(local, context.state)) return reached >= *own;
+    return candidate.timeline == local.timeline && reached.lsn >= position(local);
+}
+
 // The best of the others who ask for promises, if this node may give it one.
-std::optional<Asked> best_asking(const DecisionContext& context, const Progress& own) {
+std::optional<Asked> best_asking(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
+    if (may_be_promoted_yet(context)) return std::nullopt;
+
     std::optional<Asked> best;
     for (const auto& node : view.nodes) {
         if (node.node == local.node || !accepts_as(Role::standby, node)) continue;
         const auto word = word_of(node.node, view, policy);
         if (!word || !word->promise || word->promise->to != node.node || !word->reached) continue;
-        if (*word->reached < own || word->promise->term <= std::max(bound_by(state), state.asked)) continue;
+        if (!has_no_less_wal(context, node, *word->reached)) continue;
+        if (word->promise->term <= std::max(bound_by(state), state.asked)) continue;
         if (!best || word->promise->term > best->promise.term) best = Asked{*word->promise, *word->reached};
     }
     return best;
@@ -108,6 +118,20 @@ bool leaves_it_to_candidate(DecisionContext& context) {
         accepts_as(Role::standby, *candidate))
         context.act(ActionKind::follow, state.promise->to);
     return true;
+}
+
+// The promotion marker of the local WAL has not arrived, so a promise does not count yet. The node learns the term by
+// streaming from its candidate (note_candidate), which it may do only if their WAL is the same.
+void learn_term_from_candidate(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    context.say(Rule::promotion_unknown, local.node);
+    if (!state.promise || !local.detached || state.parted_from == state.promise->to) return;
+
+    const auto* candidate = view.find(state.promise->to);
+    const auto word = word_of(state.promise->to, view, policy);
+    const bool still_asks = word && word->promise == state.promise && word->reached;
+    if (still_asks && accepts_as(Role::standby, *candidate) && has_no_less_wal(context, *candidate, *word->reached))
+        context.act(ActionKind::follow, candidate->node);
 }
 
 // How many nodes do not hear the primary, this one among them.
@@ -303,15 +327,16 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
     // This node may have forgotten a promise. After that time the candidate that had it has no lease any more.
     if (const auto until = lost_at + ripening(policy.lease_ttl); state.memory_lost && view.at < until)
         return context.wait(Rule::memory_lost, until);
-    const auto own = progress_of(local, state);
-    if (!own) return context.say(position(local) ? Rule::promotion_unknown : Rule::position_unknown, local.node);
+    if (!position(local)) return context.say(Rule::position_unknown, local.node);
     context.decision.says.misses = true;
     if (view.lease && view.lease->locked_since && view.lease->term == state.asked) wish_promised(context);
-    if (const auto asks = may_be_promoted_yet(context) ? std::nullopt : best_asking(context, *own)) {
+    if (const auto asks = best_asking(context)) {
         context.say(Rule::promises_to_candidate, asks->promise.to, {{"term", std::int64_t{asks->promise.term}}});
         context.decision.promises = asks->promise;
         return;
     }
+    const auto own = progress_of(local, state);
+    if (!own) return learn_term_from_candidate(context);
     if (leaves_it_to_candidate(context)) return;
     auto election = elect(view, state, policy);
     context.decision.reasons.insert(context.decision.reasons.end(), election.reasons.begin(), election.reasons.end());

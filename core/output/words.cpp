@@ -124,8 +124,8 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::not_accepting, "{node|the node} does not accept connections[ ({reach})][: {message}]"},
     {Rule::position_unknown, "the WAL position of {node|the node} is unknown"},
     {Rule::promotion_unknown,
-     "{node|this node} cannot determine the term of its current timeline, so it gives no promise; if no other node "
-     "takes over, the operator must choose the next primary"},
+     "{node|this node} cannot determine the term of its current timeline, so its promise does not count; if no "
+     "candidate has the same WAL, the operator must choose the next primary"},
     {Rule::replays_own_wal,
      "{node|a standby} is still replaying its local WAL after a start[, at {replayed}]; the election waits for its "
      "final position"},

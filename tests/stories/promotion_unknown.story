@@ -1,5 +1,5 @@
 # While the agent of b did not run, the candidate c turned b to itself and was promoted, and is lost before its mark has
-# reached b. So b does not know of which promotion its WAL is, and promises nothing.
+# reached b. So b does not know of which promotion its WAL is, and promises nothing to a candidate on another timeline.
 cluster quorum=majority sync=quorum count=1 strict=yes
   a primary 0/5000 tl=2 mark=m3:2:3 sync='ANY 1 ("b", "c")'
   b standby 0/5000 tl=2 mark=m3:2:3 follows a sync='ANY 1 ("a", "c")'
@@ -20,5 +20,5 @@ at 1s ask b: nothing
 at 3s ask b: nothing
     promotion_unknown  b
   holds no vote
-  says promises above=3
+  says promises misses_primary above=3
   look again in 10ms
