@@ -11,6 +11,7 @@
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/readiness.hpp"
+#include "failover/switchover_cascade.hpp"
 #include "os/service_manager.hpp"
 #include "postgres/role_settings.hpp"
 
@@ -54,6 +55,9 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
                                    [this](const NodeName& to) { learn(failover::HandsOver{to}); },
                                    [this] { return failover_.hands_over(); },
                                    {}};
+        action_executor_->lease.cascading = [this](const View& view) {
+            return failover::cascading_standbys(*view.local_node(), view, failover_.state(), config_.policy);
+        };
     }
     action_executor_->lease.spares_vote = [this] {
         return failover::spares_vote(look(), failover_.state(), config_.policy);
@@ -279,7 +283,9 @@ asio::awaitable<void> Agent::watch() {
     observer_.prober().start(
         scans_, inventory_period,
         [this](std::size_t, bool changed) {
-            if (changed && !local_accepts()) host_tick_.cancel();
+            // A switchover inspects the data directory itself.
+            const bool switches_over = failover_.state().operation == name_of(ActionKind::switchover);
+            if (changed && !local_accepts() && !switches_over) host_tick_.cancel();
             queue_probe_result(changed);
         },
         [this](const std::string& bug) {

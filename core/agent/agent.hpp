@@ -71,6 +71,7 @@ class Agent {
     asio::awaitable<bool> look_at_operation(milliseconds patience = 5s);  // whether it shows something new
 
     void begin(const failover::Output& output);
+    void warm_up_for_switchover(const failover::Turn& turn);
     void begin_fence(const Action& action, failover::GuardTimes times);
     void begin_work(asio::awaitable<void> work, std::optional<Action> action = {});
     void after_work();

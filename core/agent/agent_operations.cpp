@@ -27,6 +27,7 @@ void Agent::begin(const failover::Output& output) {
             unblocker.start(io_.get_executor(), local_node_->site(observer_.resolver()), around_.log, stopping_);
         else
             unblocker.stop();
+        warm_up_for_switchover(*output.turn);
     }
 
     if (options_.dry_run && output.turn) begin_dry_run(output.turn->decision.actions);
@@ -41,6 +42,19 @@ void Agent::begin(const failover::Output& output) {
         auto slots = expire_leftover_slots(output.turn->view);
         if (!slots.empty()) begin_work(drop_slots(std::move(slots)));
     }
+}
+
+// The target of a switchover opens the sessions of its promotion while the old primary still runs.
+void Agent::warm_up_for_switchover(const failover::Turn& turn) {
+    const auto& view = turn.view;
+    const bool is_idle_standby = accepts_as(Role::standby, *view.local_node()) && !turn.state.operation;
+    const auto asked = std::ranges::find_if(view.nodes, [&](const Observation& node) {
+        return node.switchover && node.switchover->to == view.local && stands(*node.switchover, view);
+    });
+    if (!is_idle_standby || asked == view.nodes.end()) return local_node_->warm_connection().close();
+
+    local_node_->warm_connection().open(io_.get_executor(), local_node_->site(observer_.resolver()));
+    if (lease_executor_) lease_executor_->warm_up(asked->switchover->from);
 }
 
 // One piece of work at a time, but for a fence; stop() and a fence abandon it. A second one would take over the first

@@ -51,6 +51,12 @@ void LeaseExecutor::carry_out(const failover::Output& output) {
         });
 }
 
+void LeaseExecutor::warm_up(const NodeName& except) {
+    const auto voters = config_.policy.voter_names();
+    for (std::size_t voter = 0; voter < voters.size(); ++voter)
+        if (voters[voter] != except) voters_.warm_up(voter);
+}
+
 void LeaseExecutor::guard(const std::optional<failover::GuardTimes>& times) {
     if (around_.guard == nullptr) return;
     if (times)

@@ -42,6 +42,8 @@ class LeaseExecutor {
     // Error: the agent's port cannot be opened, where lease.trust_refused needs it.
     Result<void> start();
     void carry_out(const failover::Output& output);
+    // Logs in to the other voters, whose votes are needed soon.
+    void warm_up(const NodeName& except);
     void stop();
 
   private:

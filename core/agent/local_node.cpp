@@ -171,6 +171,7 @@ class LocalExecutor final : public ActionExecutor {
     asio::awaitable<Result<std::string>> promote(server::Site& site, const View& view, bool only_mark) {
         server::PromoteRequest request{local_node_.peer_slots(true),  lease.may_promote,           promotion_id(),
                                        lease.term ? lease.term() : 0, handover_to_this_node(view), only_mark};
+        request.connection = local_node_.warm_connection().take();
         co_return told(co_await server::promote(site, std::move(request)));
     }
 
@@ -250,7 +251,8 @@ class LocalExecutor final : public ActionExecutor {
                                         lease.hands_over,
                                         lease.may_promote,
                                         local_node_.own_slot(),
-                                        local_node_.peer_slots(false)};
+                                        local_node_.peer_slots(false),
+                                        lease.cascading ? lease.cascading(view) : std::vector<NodeName>{}};
         co_return told(co_await server::hand_over(site, std::move(request)));
     }
 

@@ -2,6 +2,7 @@
 // The local node, made from the configuration, and what carries out decisions on it: for the agent and for commands.
 
 #include "agent/replay_unblocker.hpp"
+#include "agent/warm_connection.hpp"
 #include "config/config.hpp"
 #include "failover/failover.hpp"
 #include "server/operations.hpp"
@@ -17,6 +18,7 @@ struct LeaseCalls {
     std::function<void(const NodeName& to)> hand_over;  // the server is proven stopped: the lease goes to that node
     std::function<bool()> hands_over;                   // it still does
     std::function<bool()> spares_vote;                  // the local standby can be stopped now
+    std::function<std::vector<NodeName>(const View&)> cascading{};  // the standbys that move to a switchover's target
 };
 
 class ActionExecutor {
@@ -57,6 +59,7 @@ class LocalNode {
     const config::Config& config() const { return config_; }
     server::DataDirectory& data() { return data_; }
     ReplayUnblocker& replay_unblocker() { return replay_unblocker_; }
+    WarmConnection& warm_connection() { return warm_connection_; }
     // The local node's own slot on a primary. And those of other nodes: as primary it has them here, as standby it
     // drops them.
     std::string own_slot() const;
@@ -71,6 +74,7 @@ class LocalNode {
     server::DataDirectory data_;
     server::LocalServer server_;
     ReplayUnblocker replay_unblocker_;
+    WarmConnection warm_connection_;
 };
 
 }  // namespace pgcm::agent

@@ -253,6 +253,13 @@ std::string Voter::statement(const failover::VoterQuestion& ask) {
     return voter_sql(ask, terms_, ends_silent ? silent_ : std::nullopt);
 }
 
+asio::awaitable<void> Voter::warm_up(milliseconds timeout) {
+    const auto give_up_at = clock_.now() + timeout;
+    auto ready = co_await open(timeout);
+    if (ready) ready = co_await limit_idleness(left(give_up_at));
+    if (ready) (void)co_await session_.query(look_, left(give_up_at));
+}
+
 asio::awaitable<Result<failover::VoterAnswer>> Voter::ask(failover::VoterQuestion ask, milliseconds timeout) {
     const auto give_up_at = clock_.now() + timeout;
     if (!session_.connected()) {

@@ -44,6 +44,9 @@ class Voter {
     // Opens the session where there is none. Error: why there is no answer. The session is closed then, unless the
     // answer is only late: what was asked may be done yet, and the next question of any kind goes by the same session.
     asio::awaitable<Result<failover::VoterAnswer>> ask(failover::VoterQuestion ask, milliseconds timeout);
+    // Logs in and loads the server's caches, so that the next question is answered sooner. Takes no lock.
+    asio::awaitable<void> warm_up(milliseconds timeout);
+    bool is_connected() const { return session_.connected(); }
     void close() { session_.close(); }
 
   private:

@@ -62,6 +62,11 @@ void VoterSessions::ask(std::size_t voter, const failover::VoterQuestion& ask) {
     connection.news.cancel();
 }
 
+void VoterSessions::warm_up(std::size_t voter) {
+    auto& connection = *connections_[voter];
+    if (!std::exchange(connection.is_warming_up, true)) connection.news.cancel();
+}
+
 void VoterSessions::stop() {
     stopping_ = true;
     for (auto& connection : connections_) {
@@ -74,6 +79,11 @@ void VoterSessions::stop() {
 asio::awaitable<void> VoterSessions::serve(std::size_t voter) {
     auto& connection = *connections_[voter];
     while (!stopping_) {
+        if (connection.is_warming_up) {
+            if (!connection.next && !connection.voter.is_connected()) co_await hold_open(connection);
+            connection.is_warming_up = false;
+            continue;
+        }
         if (!connection.next) {
             boost::system::error_code ignored;
             co_await connection.news.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
@@ -85,6 +95,18 @@ asio::awaitable<void> VoterSessions::serve(std::size_t voter) {
         if (stopping_) co_return;
         replied_(voter, ask, std::move(answer), sent);
     }
+}
+
+// Until the next question, but not for so long that the voter would end the idle session itself.
+asio::awaitable<void> VoterSessions::hold_open(Connection& connection) {
+    co_await connection.voter.warm_up(config_.policy.probe_timeout);
+    if (!connection.next && !stopping_) {
+        connection.news.expires_after(failover::idle_limit(config_.policy) * 3 / 4);
+        boost::system::error_code ignored;
+        co_await connection.news.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+        connection.news.expires_at(asio::steady_timer::time_point::max());
+    }
+    if (!connection.next) connection.voter.close();
 }
 
 // --- proof of death

@@ -22,6 +22,8 @@ class VoterSessions {
     void start();
     // One question to a voter at a time; QuestionKind::close gets no reply.
     void ask(std::size_t voter, const failover::VoterQuestion& ask);
+    // A question is expected soon. Opens the session, if there is none, and closes it again if none comes.
+    void warm_up(std::size_t voter);
     // Whether the node's server and its agent both refuse connections, at every address. Calls `checked` once, also
     // when nobody can tell; `asked`: the moment from which on they were asked.
     void check_death(const NodeName& node, std::function<void(BootTime asked, bool dead)> checked);
@@ -33,9 +35,11 @@ class VoterSessions {
         Voter voter;
         asio::steady_timer news;  // cancelled when there is a next question
         std::optional<failover::VoterQuestion> next{};
+        bool is_warming_up = false;
         asio::cancellation_signal cancel{};
     };
     asio::awaitable<void> serve(std::size_t voter);
+    asio::awaitable<void> hold_open(Connection& connection);
     asio::awaitable<bool> is_dead(NodeName node);
     asio::awaitable<bool> refuses(std::string host, std::uint16_t port);
 

@@ -22,6 +22,8 @@ namespace pgcm::commands {
 namespace {
 
 constexpr auto look_interval = 5ms;
+// From the shutdown on, when each query competes with the promotion.
+constexpr auto outage_interval = 20ms;
 // A server that hangs is not waited for while the other one may answer.
 constexpr milliseconds patience = 500ms;
 // Beside those of postgres::lock_keys(): who asks for a switchover.
@@ -260,7 +262,7 @@ class SwitchoverCommand {
                     ErrorCode::timeout,
                     fmt::format("{} was not promoted within {}", to_.str(), output::duration(clock_.now() - lost)),
                     "pgcm status; journalctl -u pgcm-watch");
-            co_await server::pause_for(look_interval);
+            co_await server::pause_for(outage_interval);
         }
     }
 
@@ -278,7 +280,7 @@ class SwitchoverCommand {
                     "SELECT FROM pg_catalog.pg_stat_replication WHERE sync_state IN ('sync', 'quorum')");
                 if (standbys && std::ssize(standbys->rows) >= needed->count) co_return true;
             }
-            co_await server::pause_for(look_interval);
+            co_await server::pause_for(outage_interval);
         }
         co_return false;
     }
@@ -313,7 +315,7 @@ class SwitchoverCommand {
             const auto there = co_await fresh.ask(sql);
             if (there && there->single()) co_return Result<void>{};
             if (auto third = co_await led_by_another(phase_began_)) co_return fail(std::move(*third));
-            co_await server::pause_for(4 * look_interval);
+            co_await server::pause_for(outage_interval);
         }
         co_return fail(ErrorCode::timeout,
                        fmt::format("{} is primary, but {} does not stream from it yet", to_.str(), from_.str()),

@@ -215,10 +215,11 @@ Term term_to_ask(const DecisionContext& context, const Progress& own) {
 }
 
 // Enough nodes have promised a term to this one. Otherwise it asks for that.
-bool has_promises(DecisionContext& context, const Progress& own) {
+// After a hand-over the primary is known to be stopped: nobody else has to miss it first, and its votes are free.
+bool has_promises(DecisionContext& context, const Progress& own, bool handed) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto needed = promises_needed(view, state, policy);
-    if (const auto missed = missed_by(context); missed < needed) {
+    if (const auto missed = missed_by(context); !handed && missed < needed) {
         context.say(Rule::primary_missed_by_few, {}, {{"missed_by", missed}, {"needed", needed}});
         return false;
     }
@@ -231,7 +232,7 @@ bool has_promises(DecisionContext& context, const Progress& own) {
     const auto given = promised_to_us(term, own, view, policy);
     if (given >= needed) return true;
     // To get the votes takes as long as to end the streams of those who have promised.
-    if (promised_at_all(term, view, policy) >= needed) wish_promised(context);
+    if (handed || promised_at_all(term, view, policy) >= needed) wish_promised(context);
     if (const auto* unwatched = attached_unwatched(view, policy)) {
         context.say(Rule::agent_missing, unwatched->node);
         context.act(ActionKind::adopt, unwatched->node);
@@ -321,7 +322,7 @@ bool cuts_stream(DecisionContext& context) {
 void elect_by_promises(DecisionContext& context, bool sync_ready) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto lost_at = state.no_primary_since.value_or(view.at);
-    context.look_again(view.at + (view.at < lost_at + 40 * soon ? at_once : soon));
+    context.look_again(view.at + election_interval(context, lost_at + 40 * soon));
     const bool handed = awaits_hand_over(context, lost_at);
     if (!handed && (agent_sees_to_it(context) || still_receives(context))) return;
     // This node may have forgotten a promise. After that time the candidate that had it has no lease any more.
@@ -349,7 +350,7 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
         if (state.vetoed) context.say(Rule::hook_vetoed, local.node, {{"message", *state.vetoed}});
         if (policy.mode == FailoverMode::manual && !handed)
             context.say(Rule::manual_mode, local.node);
-        else if (has_promises(context, *own) && may_lead(context) && sync_ready) {
+        else if (has_promises(context, *own, handed) && may_lead(context) && sync_ready) {
             context.act(ActionKind::promote, local.node);
             context.decision.says.promotes = state.asked;  // the look that begins now tells it
         }

@@ -5,6 +5,7 @@
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/switchover_cascade.hpp"
 #include "failover/sync_names.hpp"
 
 namespace pgcm::failover {
@@ -183,12 +184,24 @@ bool turn_has_come(DecisionContext& context, const Election& election, BootTime 
 
 }  // namespace
 
+milliseconds election_interval(const DecisionContext& context, BootTime urgent_until) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (view.at >= urgent_until) return soon;
+
+    // A hand-over comes some time after the target's stream has ended. Until then probes only slow down the shutdown.
+    const auto* asked = asked_of_the_lost(view, state);
+    const auto* target = asked != nullptr ? view.find(asked->to) : nullptr;
+    const auto* primary = asked != nullptr ? policy.find(asked->from) : nullptr;
+    const bool is_shutting_down = target != nullptr && primary != nullptr && receives_from(*target, *primary);
+    return is_shutting_down ? 3 * at_once : at_once;
+}
+
 bool awaits_hand_over(DecisionContext& context, BootTime lost_at) {
     const auto* asked = asked_of_the_lost(context.view, context.state);
     if (asked == nullptr || asked->to != context.local.node) return false;
     context.say(Rule::switchover_asked, asked->to, {{"from", asked->from.str()}, {"by", asked->by}});
     // Every look may be the one that shows it; after a while it is no matter of milliseconds any more.
-    context.look_again(context.view.at + (context.view.at < lost_at + 20 * soon ? at_once : soon));
+    context.look_again(context.view.at + election_interval(context, lost_at + 20 * soon));
     return handed_over(context.view, *asked);
 }
 
@@ -286,7 +299,11 @@ void decide_standby(DecisionContext& context) {
     const bool ready = keep_standby_ready(context);
     if (context.serving.empty() && context.state.by_promises) return elect_by_promises(context, ready);
     if (context.serving.empty()) return without_primary(context, ready);
-    follow_primary(context, *context.serving.front());
+
+    const auto& primary = *context.serving.front();
+    const auto cascading = cascading_standbys(primary, context.view, context.state, context.policy);
+    if (std::ranges::count(cascading, context.local.node) > 0) return cascade_from_target(context, *primary.switchover);
+    follow_primary(context, primary);
 }
 
 }  // namespace pgcm::failover

@@ -103,8 +103,12 @@ void decide_down(DecisionContext& context);     // it does not accept
 void decide_standby(DecisionContext& context);  // it is an accepting standby
 // This node was asked to take over from the primary that is gone. True once that one's agent says that it may.
 bool awaits_hand_over(DecisionContext& context, BootTime lost_at);
+// How soon to probe again for a step of an election that may come any moment, until `urgent_until`.
+milliseconds election_interval(const DecisionContext& context, BootTime urgent_until);
 // Keeps the local standby at the primary's stream.
 void follow_primary(DecisionContext& context, const Observation& primary);
+// The local standby is one of cascading_standbys() (switchover_cascade.cpp).
+void cascade_from_target(DecisionContext& context, const SwitchoverRequest& request);
 // The WAL of the local standby is not in the primary's history: it is rebuilt, where that may be.
 void leave_history(DecisionContext& context, const Observation& primary);
 void decide_copy(DecisionContext& context);           // it is an accepting standby that only copies the others

@@ -29,6 +29,16 @@ bool is_forbidden(const postgres::Answer<std::string>& answer) {
     return !answer && (answer.error().reach == Reach::accepting || answer.error().reach == Reach::rejecting);
 }
 
+// A primary that stops for a switchover is left alone for this long: rejected logins would delay its shutdown, and no
+// agent waits for a probe to show the end of that.
+constexpr milliseconds switchover_pause = 250ms;
+
+bool stops_for_switchover(const Observation& before, const Observation& now) {
+    const bool was_asked =
+        accepts_as(Role::primary, before) && before.switchover && before.switchover->declined.empty();
+    return was_asked && (now.reach == Reach::rejecting || now.reach == Reach::refused);
+}
+
 }  // namespace
 
 NodeProbe::NodeProbe(asio::any_io_executor executor, postgres::Resolver& resolver, const Clock& clock, Target target,
@@ -352,6 +362,8 @@ asio::awaitable<void> NodeProbe::watch(ScanSchedule scans, std::function<void(bo
         probed_with_ = target_.remark;
         co_await observe(false);
         is_writing_ = before.written != latest_.written;
+        if (stops_for_switchover(before, latest_))
+            spared_until_ = clock_.now() + std::min(switchover_pause, timeout_ / 2);
         looked_(shows_news(before, latest_));
         co_await listen();
         co_await rest(scans);
@@ -364,8 +376,9 @@ asio::awaitable<void> NodeProbe::watch(ScanSchedule scans, std::function<void(bo
 asio::awaitable<void> NodeProbe::spare_server() {
     const nanoseconds least = target_.local ? 0ms : 20ms;
     const auto next = latest_.asked_at + std::clamp<nanoseconds>((latest_.asked_at - rejecting_since_) / 4, least, 1s);
-    while (latest_.reach == Reach::rejecting && clock_.now() < next) {
-        tick_.expires_after(next - clock_.now());
+    const auto until = latest_.reach == Reach::rejecting ? std::max(next, spared_until_) : spared_until_;
+    while (clock_.now() < until) {
+        tick_.expires_after(until - clock_.now());
         boost::system::error_code ignored;
         co_await tick_.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
     }

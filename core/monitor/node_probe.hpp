@@ -116,8 +116,9 @@ class NodeProbe {
     BootTime slowest_at_;
     std::function<void(bool changed)> looked_;
     BootTime rejecting_since_;
-    BootTime notified_at_;  // when a notification last led to a look
-    bool crowded_ = false;  // let in only as a replication session (FACTS.md 10)
+    BootTime spared_until_;  // no probe begins before
+    BootTime notified_at_;   // when a notification last led to a look
+    bool crowded_ = false;   // let in only as a replication session (FACTS.md 10)
     LastLooks late_, lossy_;
     BootTime due_ = BootTime::max();  // when the next look was to begin
     Observation latest_;

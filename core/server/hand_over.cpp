@@ -5,6 +5,7 @@
 
 #include "model/view.hpp"
 #include "server/operation_runner.hpp"
+#include "server/prepare_switchover.hpp"
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/stall_timer.hpp"
 #include "server/upstream.hpp"
@@ -26,9 +27,7 @@ class HandOver {
           target_{executor, site.resolver, request_.target, "the standby " + request_.to.str(), request_.patience} {}
 
     asio::awaitable<Result<OperationReport>> run() {
-        // The checkpoint of the shutdown is short then.
-        auto done = co_await runner_.attempt("checkpoint", "write a checkpoint",
-                                             [this] { return checkpoint_within(local_, site_.command_timeout); });
+        auto done = co_await runner_.attempt("checkpoint", "write a checkpoint", [this] { return write_checkpoint(); });
         if (done) done = co_await runner_.run(steps());
         // Where that does not work, the rules see to it.
         if (done && upstream_)
@@ -57,6 +56,12 @@ class HandOver {
         };
     }
 
+    // The checkpoint of the shutdown is short then. Its record is also the first that a new segment is sure to get.
+    Detail write_checkpoint() {
+        has_switched_segment_ = co_await switch_segment(local_, !request_.cascading.empty());
+        co_return co_await checkpoint_within(local_, site_.command_timeout);
+    }
+
     Detail meet() {
         const auto there = co_await target_.get("query", "SELECT pg_catalog.pg_is_in_recovery()");
         if (!there) co_return fail(there.error());
@@ -78,37 +83,10 @@ class HandOver {
         if (wanted) upstream_ = Upstream{wanted->str(), request_.slot};
     }
 
-    // The other standbys fetch the last segment from its start twice during the outage, once for each timeline. Beyond
-    // a third of it, padding the rest is less to send. With archiving, the shutdown switches the segment itself.
-    asio::awaitable<void> switch_segment() {
-        const auto worthwhile = co_await local_.ask(
-            "SELECT (pg_current_wal_lsn() - '0/0') % bytes_per_wal_segment > bytes_per_wal_segment / 3"
-            " AND current_setting('archive_mode') = 'off' AND (SELECT count(*) > 1 FROM pg_stat_replication)"
-            " AND has_function_privilege('pg_switch_wal()', 'EXECUTE') FROM pg_control_init()");
-        if (!worthwhile || worthwhile->single() != "t") co_return;
-        const auto switched = co_await local_.ask("SELECT pg_switch_wal(), pg_current_wal_flush_lsn()");
-        if (!switched) co_return;
-
-        // The second round covers what was written meanwhile, for which the standbys may have to create a segment.
-        const auto& clock = site_.server.data().clock();
-        const auto deadline = clock.now() + request_.patience / 10;
-        auto awaited = switched->rows.at(0).at(1).value_or("0/0");
-        for (int rounds = 2; rounds > 0 && clock.now() < deadline;) {
-            co_await pause_for(look_interval);
-            const auto sql =
-                fmt::format("SELECT bool_and(flush_lsn >= {}), pg_current_wal_flush_lsn() FROM pg_stat_replication",
-                            postgres::Session::quote_literal(awaited));
-            const auto confirmed = co_await local_.ask(sql);
-            if (!confirmed) co_return;
-            if (confirmed->single() == "f") continue;
-            awaited = confirmed->rows.at(0).at(1).value_or("0/0");
-            --rounds;
-        }
-    }
-
     Detail stop() {
+        co_await wait_for_cascade(target_, request_.cascading, request_.patience / 20);
         const auto consumers = co_await other_wal_consumers(local_, target_, request_.to);
-        co_await switch_segment();
+        if (has_switched_segment_) co_await wait_for_new_segment(local_, target_, request_.patience / 10);
         // The request may be given up until here, and not be begun too late.
         if (request_.allowed && !request_.allowed())
             co_return fail(ErrorCode::refused, "the switchover request or the lease has expired");
@@ -207,7 +185,7 @@ class HandOver {
                 co_return fail(ErrorCode::timeout,
                                to_error(still.error(), "no response from " + target_.called()).what);
             if (still->single() == "f") co_return "it is primary";
-            co_await pause_for(brief_pause);
+            co_await pause_for(look_interval);
             replay.observe(still->rows.at(0).at(1).value_or(""));
             if (withdrawn ? !replay.expired() : clock.now() < promoted_by_) continue;
             if (withdrawn) co_return fail(ErrorCode::timeout, target_.called() + " is still being promoted");
@@ -234,7 +212,7 @@ class HandOver {
 
     // The target has all of its WAL and was promoted with it: there is nothing to compare.
     Detail come_back() {
-        co_await yield_to_first_commit(site_, target_);
+        co_await yield_to_first_commit(target_);
         const auto started = co_await site_.server.start_below(*upstream_, site_.command_timeout);
         if (!started) co_return fail(started.error());
         if (request_.peer_slots.empty()) co_return "it is started";
@@ -249,6 +227,7 @@ class HandOver {
     ServerConnection local_, target_;
     Lsn end_;
     std::optional<Upstream> upstream_;  // empty: it is not known how the target lets the local server in
+    bool has_switched_segment_ = false;
     bool kept_down_ = false;
     bool permitted_ = false;
     BootTime timed_from_{}, promoted_by_{};

@@ -35,7 +35,8 @@ struct PromoteRequest {
     std::uint32_t term = 0;
     // Only while a session of this application_name lives on the local server (handover_session). Empty: always.
     std::string only_while{};
-    bool only_mark = false;  // the local server is primary, and lacks the mark
+    bool only_mark = false;                          // the local server is primary, and lacks the mark
+    std::shared_ptr<ServerConnection> connection{};  // to the local server, already open. Null: a new one
 };
 // Makes the local standby a primary: replay resumed (FACTS.md 22), pg_promote, waits until it is out of recovery. The
 // slots and the CHECKPOINT that follow are best effort. A server that is out of recovery already is left alone.
@@ -61,6 +62,8 @@ struct HandOverRequest {
     std::function<bool()> leads{};
     std::string slot{};                     // the local server's, on the target; empty: none
     std::vector<std::string> peer_slots{};  // those of other nodes: dropped here when idle, once this is a standby
+    // Standbys whose agents point them at the target. The server is stopped when they have, or after a short wait.
+    std::vector<NodeName> cascading{};
 };
 // The old primary's part of a switchover: stops the local server, sees that the target has all of its WAL, permits the
 // target's promotion, waits until the target is primary, and makes the local server its standby. After an error the

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "model/view.hpp"
 #include "os/clock.hpp"
 #include "server/operation_runner.hpp"
 #include "server/recovery_conflicts.hpp"
@@ -63,6 +64,45 @@ Detail prepare_switchover(ServerConnection& primary, ServerConnection& target, N
     if (consumers->all.empty()) co_return "";
     co_return "WAL consumers that lag behind are disconnected if they delay the shutdown: " +
         describe_consumers(consumers->all);
+}
+
+asio::awaitable<void> wait_for_cascade(ServerConnection& target, std::vector<NodeName> standbys, milliseconds timeout) {
+    const SystemClock clock;
+    for (const auto deadline = clock.now() + timeout; !standbys.empty() && clock.now() < deadline;) {
+        const auto streaming =
+            co_await target.ask("SELECT application_name FROM pg_stat_replication WHERE state = 'streaming'");
+        if (!streaming) co_return;
+
+        for (const auto& row : streaming->rows)
+            std::erase_if(standbys, [&](const NodeName& name) { return row.at(0) == application_name(name); });
+        if (!standbys.empty()) co_await pause_for(look_interval);
+    }
+}
+
+// The other standbys fetch the last segment from its start during the outage (FACTS.md 46). Beyond a third of it,
+// padding the rest is less to send. With archiving, the shutdown switches the segment itself.
+asio::awaitable<bool> switch_segment(ServerConnection& primary, bool has_cascade) {
+    std::string sql = fmt::format(
+        "SELECT (pg_current_wal_lsn() - '0/0') % bytes_per_wal_segment > bytes_per_wal_segment / 3"
+        " AND current_setting('archive_mode') = 'off' AND ({} OR (SELECT count(*) > 1 FROM pg_stat_replication))"
+        " AND has_function_privilege('pg_switch_wal()', 'EXECUTE') FROM pg_control_init()",
+        has_cascade);
+    const auto worthwhile = co_await primary.ask(std::move(sql));
+    if (!worthwhile || worthwhile->single() != "t") co_return false;
+
+    const auto switched = co_await primary.ask("SELECT pg_switch_wal()");
+    co_return switched.has_value();
+}
+
+asio::awaitable<void> wait_for_new_segment(ServerConnection& primary, ServerConnection& target, milliseconds timeout) {
+    const auto deadline = SystemClock{}.now() + timeout;
+    const auto position = co_await primary.ask("SELECT pg_current_wal_flush_lsn()");
+    if (!position) co_return;
+
+    const auto awaited = position->single().value_or("0/0");
+    co_await wait_for_flush(primary, awaited, deadline);
+    co_await wait_for_flush(target, awaited, deadline);
+    co_await pause_for(look_interval);  // for the commits that waited meanwhile, which the shutdown would cut off
 }
 
 asio::awaitable<bool> switchover_in_progress(ServerConnection& old_primary, ServerConnection& target) {

@@ -1,6 +1,6 @@
 #pragma once
-// The part of a switchover whose duration grows with the database. It is done while the primary still serves clients,
-// and before the request is written, which expires.
+// The part of a switchover that is done while the primary still serves clients. What grows with the database is done
+// before the request is written, which expires.
 #include "server/server_connection.hpp"
 
 namespace pgcm::server {
@@ -13,6 +13,16 @@ asio::awaitable<Result<void>> wait_for_replay(ServerConnection& standby, millise
 // consumers, if there are any. Error: timeout, if the replay lag does not shrink for `timeout`.
 asio::awaitable<Result<std::string>> prepare_switchover(ServerConnection& primary, ServerConnection& target,
                                                         NodeName target_name, milliseconds timeout);
+
+// Waits until these standbys stream from the target, or for `timeout`: those that are late are repointed in the outage.
+asio::awaitable<void> wait_for_cascade(ServerConnection& target, std::vector<NodeName> standbys, milliseconds timeout);
+
+// Starts a new WAL segment if that shortens the outage, and returns whether it did. `has_cascade`: some standbys move
+// to the target, and may have left the primary already.
+asio::awaitable<bool> switch_segment(ServerConnection& primary, bool has_cascade);
+
+// After a switch and a checkpoint: waits up to `timeout` until all standbys have created the new segment.
+asio::awaitable<void> wait_for_new_segment(ServerConnection& primary, ServerConnection& target, milliseconds timeout);
 
 // Whether the old primary is still shutting down, or the target still replays or restores WAL. Their agents end either
 // when it stalls.

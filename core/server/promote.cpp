@@ -174,7 +174,9 @@ Done promote_standby(Site& site, OperationRunner& runner, ServerConnection& loca
 
 asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest request) {
     OperationRunner runner{site, "promote", OperationFile{}, OperationRunner::Log::first_step};
-    ServerConnection local{co_await asio::this_coro::executor, site};
+    const auto executor = co_await asio::this_coro::executor;
+    if (!request.connection) request.connection = std::make_shared<ServerConnection>(executor, site);
+    auto& local = *request.connection;
     // Each takes a while, and nobody can write meanwhile. Named: GCC 12 destroys what is among the arguments twice.
     using namespace asio::experimental::awaitable_operators;
     auto asked = local.get("query", "SELECT pg_catalog.pg_is_in_recovery()");
@@ -195,7 +197,7 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
     if (done && !request.only_mark)
         done = co_await runner.attempt("forget", "clear a request for a switchover",
                                        [&] { return forget_switchover(local); });
-    if (done && !site.dry_run) co_await yield_to_first_commit(site, local);
+    if (done && !site.dry_run) co_await yield_to_first_commit(local);
     // The slots first: the peers come for them at once, and a checkpoint may take minutes.
     for (const auto& slot : request.slots)
         if (done)

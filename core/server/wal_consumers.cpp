@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <csignal>
 
+#include "os/clock.hpp"
 #include "os/process_activity.hpp"
 #include "server/stall_timer.hpp"
 
@@ -62,18 +63,19 @@ asio::awaitable<void> disconnect_stalled_consumers(Site& site, WalConsumers cons
     }
 }
 
-asio::awaitable<void> yield_to_first_commit(Site& site, ServerConnection& primary) {
-    const auto& clock = site.server.data().clock();
-    const auto position = co_await primary.ask("SELECT pg_current_wal_flush_lsn()");
-    if (!position) co_return;
-
+asio::awaitable<void> wait_for_flush(ServerConnection& upstream, std::string position, BootTime deadline) {
     const auto sql = fmt::format("SELECT bool_and(flush_lsn >= {}) FROM pg_stat_replication",
-                                 postgres::Session::quote_literal(position->single().value_or("0/0")));
-    for (const auto deadline = clock.now() + 300ms; clock.now() < deadline;) {
-        const auto confirmed = co_await primary.ask(sql);
+                                 postgres::Session::quote_literal(position));
+    while (SystemClock{}.now() < deadline) {
+        const auto confirmed = co_await upstream.ask(sql);
         if (!confirmed || confirmed->single() != "f") co_return;
         co_await pause_for(look_interval);
     }
+}
+
+asio::awaitable<void> yield_to_first_commit(ServerConnection& primary) {
+    const auto position = co_await primary.ask("SELECT pg_current_wal_flush_lsn()");
+    if (position) co_await wait_for_flush(primary, position->single().value_or("0/0"), SystemClock{}.now() + 300ms);
 }
 
 std::string describe_consumers(const std::vector<WalConsumer>& consumers) {

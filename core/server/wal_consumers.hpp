@@ -26,9 +26,12 @@ asio::awaitable<Result<WalConsumers>> other_wal_consumers(ServerConnection& prim
 asio::awaitable<void> disconnect_stalled_consumers(Site& site, WalConsumers consumers, milliseconds grace,
                                                    std::vector<WalConsumer>& disconnected);
 
+// Until every consumer of that server has flushed the WAL up to `position`, an LSN, or until the deadline.
+asio::awaitable<void> wait_for_flush(ServerConnection& upstream, std::string position, BootTime deadline);
+
 // The first commit of a new primary waits until standbys have fetched the new timeline's first segment. Slots, a
 // checkpoint or another standby would compete with that, so those that are already connected get a moment.
-asio::awaitable<void> yield_to_first_commit(Site& site, ServerConnection& primary);
+asio::awaitable<void> yield_to_first_commit(ServerConnection& primary);
 
 std::string describe_consumers(const std::vector<WalConsumer>& consumers);
 

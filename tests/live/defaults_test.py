@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Three nodes as `pgcm init` and `pgcm join` leave them, with default timings, while an application writes."""
 import contextlib
+import re
 import signal
 import time
 
@@ -86,11 +87,17 @@ class Defaults(DefaultCluster):
         self.assertIs(self.cluster.healthy(), new)
 
     def test_switchover(self):
-        timeline, target = self.primary.timeline(), self.standbys[-1]
+        timeline, target, logged = self.primary.timeline(), self.standbys[-1], len(self.primary.log())
         with self.application():
             self.cluster.pgcm(self.standbys[0], "switchover", "--to", target.name, "--yes").expect(0)
         self.assertIs(self.cluster.primary(), target)
         self.assert_promoted_once(target, timeline)
+
+        # Commits needed only one standby, so the other one had left for the target before the primary stopped.
+        moved = re.findall(rf'(\S+Z) .* point the local standby at {target.name}; done', self.standbys[0].log())
+        stopped = re.findall(r'(\S+Z) .* step="stop" state="done"', self.primary.log())
+        self.assertLess(moved[-1], stopped[-1])
+        self.assertNotIn("fence", self.primary.log()[logged:])
 
     def test_removed_node_is_replaced(self):
         removed, postmaster = self.standbys[-1], self.primary.postmaster()

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
 #include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <fstream>
@@ -105,6 +106,25 @@ TEST_F(RealVoter, PlansOnceWhatIsAskedAgainAndAgain) {
     EXPECT_TRUE(wait(session.query("SET my.divisor = 1", 10s)));
     EXPECT_EQ(ask(fails_first)->back().single(), "1");
     EXPECT_EQ(ask(plans)->back().single(), "1");
+}
+
+TEST_F(RealVoter, AWarmSessionHasNoLockAndAnswersTheNextQuestion) {
+    postgres::Session observer(io_.get_executor(), resolver_);
+    ASSERT_TRUE(wait(observer.connect(as("pgcm"), 10s)));
+    const auto value = [&](const char* sql) { return wait(observer.query(sql, 10s))->back().single(); };
+    const char* const holder = "SELECT min(pid) FROM pg_locks WHERE locktype = 'advisory'";
+
+    const auto voter = agent("p1");
+    asio::co_spawn(io_, voter->warm_up(10s), asio::detached);
+    io_.restart();
+    io_.run();
+    const auto warm =
+        value("SELECT pid FROM pg_stat_activity WHERE application_name = 'pgcm/p1' ORDER BY backend_start DESC");
+    ASSERT_TRUE(warm);
+    EXPECT_FALSE(value(holder));
+
+    EXPECT_TRUE(take(*voter).held);
+    EXPECT_EQ(value(holder), warm);
 }
 
 TEST_F(RealVoter, ASessionOutlivesALateAnswer) {
