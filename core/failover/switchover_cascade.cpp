@@ -32,6 +32,8 @@ std::vector<NodeName> cascading_standbys(const Observation& primary, const View&
                                          const Policy& policy) {
     const auto& request = primary.switchover;
     if (!state.by_promises || !request || !stands(*request, view)) return {};
+    // By the clock of the primary too: its agent ignores an expired request, and the standbys would never return.
+    if (primary.server_time >= request->until) return {};
     if (request->from != primary.node || request->timeline != primary.timeline) return {};
     if (!against_switchover(view, state, policy, request->to).empty()) return {};
     // Subscribers would wait for the inactive slot of a standby that has left, and hold up the shutdown.

@@ -85,8 +85,8 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                 const auto& source = world_.server(to);
                 const auto n = server.wal.size();
                 const bool same = n <= source.wal.size() && (n == 0 || server.wal[n - 1] == source.wal[n - 1]);
-                if (source.state == ServerState::up && !same) return done(&parted);
-                if (compares && !same) return done(&failed);  // the source went down before the comparison
+                // A source that is down has failed before the comparison.
+                if (compares && !same) return done(source.state == ServerState::up ? &parted : &failed);
                 world_.server(to).slots[static_cast<std::size_t>(node_)] = true;
                 server.slots = server.attached;  // what other standbys had here and do not use is dropped
                 world_.point_at(node_, to, mine_told(done));

@@ -30,6 +30,7 @@ Observation observe(World& world, Server& server, int number) {
         return seen;
     }
     seen.system_identifier = the_system;
+    seen.server_time = date_of(world, number);
     seen.members = world.members_at(server).edition;
     seen.timeline = server.timeline;
     seen.synchronous_standby_names = server.sync_names;

@@ -68,6 +68,14 @@ TEST_F(ARequestedSwitchover, MovesNobodyOnceItIsDeclinedOrHasExpired) {
     EXPECT_EQ(cascading(), Names{});
 }
 
+TEST_F(ARequestedSwitchover, MovesNobodyOnceItHasExpiredByTheClockOfThePrimary) {
+    a().server_time = a().switchover->until - 1ms;
+    EXPECT_EQ(cascading(), Names{called("b")});
+
+    a().server_time = a().switchover->until;
+    EXPECT_EQ(cascading(), Names{});
+}
+
 TEST_F(ARequestedSwitchover, MovesNobodyIfItWasForAnotherPrimary) {
     a().switchover->from = called("b");
     EXPECT_EQ(cascading(), Names{});
