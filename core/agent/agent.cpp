@@ -23,6 +23,10 @@ void rethrow(const std::exception_ptr& bug) {
     if (bug) std::rethrow_exception(bug);
 }
 
+std::string status_message(const failover::Failover& failover, const Alerts& alerts) {
+    return failover::with_protocol_version(failover::with_host_alerts(failover.remark(), alerts));
+}
+
 }  // namespace
 
 Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, const RunOptions& options,
@@ -139,8 +143,7 @@ failover::Output Agent::step(failover::Learned learned) {
         const bool closely = failover_.state().by_promises;
         observer_.prober().beat(closely ? std::optional(monitor::Heartbeat{limit / 5, limit}) : std::nullopt);
         host_checks_->refresh(began);
-        observer_.prober().say(
-            failover::with_protocol_version(failover::with_host_alerts(failover_.remark(), own_alerts())));
+        observer_.prober().say(status_message(failover_, own_alerts()));
     }
     if (output.look_now) {
         observer_.prober().kick();
@@ -280,6 +283,8 @@ asio::awaitable<void> Agent::watch() {
             co_return stop();
         }
     scans_ = {around_.clock.now(), config_.policy.scan_period};
+    // Without a complete status message in its first probes, this agent would pass for one of an earlier release.
+    if (options_.for_real()) observer_.prober().say(status_message(failover_, own_alerts()));
     observer_.prober().start(
         scans_, inventory_period,
         [this](std::size_t, bool changed) {

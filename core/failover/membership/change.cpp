@@ -17,6 +17,15 @@ std::string node_behind(const View& view, Edition edition) {
     return {};
 }
 
+// A witness has an earlier version of this change only because too few nodes were up. With its vote, those that were
+// down could still make a majority.
+std::string witness_behind(const View& view, Edition edition) {
+    for (const auto& witness : view.witnesses)
+        if (witness.members != Edition{} && witness.members != edition)
+            return "the witness " + witness.node.str() + " has not recorded the new membership";
+    return {};
+}
+
 }  // namespace
 
 MembershipChange::MembershipChange(ChangeRequest request)
@@ -87,6 +96,10 @@ MembershipChange::Instruction MembershipChange::await_adoption(const View& view,
     if (drops_votes && !view.witnesses.empty()) {
         if (const auto why = node_behind(view, edition_); !why.empty()) return wait_for(why, view.at);
         if (const auto record = pick_witness(view)) return *record;
+        if (const auto why = witness_behind(view, edition_); !why.empty()) {
+            waiting_.witnesses_tried.clear();
+            return wait_for(why, view.at);
+        }
     }
     // The new guarantee holds only when no candidate can be elected without it.
     if (const auto why = too_few_informed(view, policy); steps_[step_].awaits_commits && !why.empty()) {

@@ -169,6 +169,33 @@ TEST(MembersChange, counts_a_witness_that_has_recorded_the_version) {
     EXPECT_EQ(c.run({8, 0, 8, 0, 0, 0}), "w=2.1 wait target done w=2.2 done");
 }
 
+// The removed node could otherwise return, and become a second primary with the witness.
+TEST(MembersChange, is_not_done_before_a_witness_that_it_needed_has_the_last_version) {
+    ChangeRun c{change_of(cluster_of(0b11, 0, {called("w")}), cluster_of(0b1, 0, {called("w")}))};
+    c.b().reach = Reach::silent;
+    ASSERT_EQ(c.run({0, 0, 8, 0}), "w=2.1 wait target done");
+    const std::string behind = "the witness w has not recorded the new membership";
+
+    auto other = c;
+    other.view.witnesses[0].reach = Reach::stalled;
+    EXPECT_EQ(other.obstacle(), behind);
+    other = c;
+    other.a().rules[agent_session(node_of(0))] = rules_of(c.policy);
+    EXPECT_EQ(other.obstacle(), behind);
+
+    c.witnesses_writable = false;
+    EXPECT_EQ(c.run({0, 0}), "w=2.2 wait");
+    c.witnesses_writable = true;
+    EXPECT_EQ(c.run({0, 0}), "w=2.2 done");
+}
+
+TEST(MembersChange, does_not_wait_for_a_witness_that_it_did_not_need) {
+    ChangeRun c{change_of(cluster_of(0b111, 0, {called("w")}), cluster_of(0b11, 0, {called("w")}))};
+    ASSERT_EQ(c.run({0, 8, 0}), "wait target done");
+    c.view.witnesses[0].reach = Reach::silent;
+    EXPECT_EQ(c.run({0}), "done");
+}
+
 TEST(MembersChange, records_a_removal_or_the_end_of_the_lease_on_the_witnesses) {
     const auto current = cluster_of(0b111, 0, {called("w")});
     auto no_lease = current;
