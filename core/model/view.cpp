@@ -18,6 +18,13 @@ bool answers(const Observation& node) {
     return node.reach == Reach::accepting || node.reach == Reach::rejecting;
 }
 
+// By its own account. After a power loss, the primary lists its old walsender until the connection times out.
+bool has_no_walreceiver(const Observation& standby) {
+    constexpr std::string_view cannot_connect_now = "57P03";
+    if (standby.reach == Reach::rejecting) return standby.sqlstate == cannot_connect_now;
+    return standby.primary_conninfo && !standby.wal_receiver;
+}
+
 // How many standbys the primary feeds whose names are no node's.
 std::ptrdiff_t misnamed(const Observation& primary, const Policy& policy) {
     const auto replicas = primary.replicas.value_or(std::vector<Replica>{});
@@ -121,7 +128,7 @@ bool slot_is_missing(const Observation& standby, const Observation& primary, con
 
 bool streams(const Observation& standby, const Observation& primary, const Policy& policy) {
     // A frozen or vanished standby stays in the primary's list until wal_sender_timeout.
-    if (!answers(standby)) return false;
+    if (!answers(standby) || has_no_walreceiver(standby)) return false;
     const auto name = application_name(standby.node);
     // Without its slot or its WAL it connects again and again, and for a moment each time either end looks well.
     const bool lost = primary.replicas && slot_is_lost(standby, primary, policy);

@@ -53,7 +53,7 @@ class Follow {
 
         if (!request_.slot.empty())
             done = co_await runner_.step("slot", "create replication slot " + request_.slot,
-                                         [this] { return provide_slot(primary_, request_.slot); });
+                                         [this] { return provide_free_slot(); });
         if (done) done = co_await point();
         if (done && is_suspended_restore_command(settings_["restore_command"]))
             done = co_await runner_.attempt("resume_archive", "resume restore_command",
@@ -70,6 +70,16 @@ class Follow {
 
   private:
     milliseconds patience() const { return request_.relays ? site_.follow_check_after : 0ms; }
+
+    // After a power loss of this host, its old walsender holds the slot until the connection times out.
+    Detail provide_free_slot() {
+        std::string sql =
+            "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE active"
+            " AND slot_type = 'physical' AND slot_name = " +
+            postgres::Session::quote_literal(request_.slot);
+        if (walreceiver_.empty()) (void)co_await primary_.ask(std::move(sql));  // the role may lack the privilege
+        co_return co_await provide_slot(primary_, request_.slot);
+    }
 
     Detail drop_former_slot() {
         ServerConnection former{co_await asio::this_coro::executor, site_.resolver, *request_.former,

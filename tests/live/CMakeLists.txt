@@ -23,7 +23,8 @@ set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pg
 
 set(production archive blocked_replay bootstrap forked_segment
     readiness second_primary settings site_settings slot_names
-    slow_archive slow_rejoin smart_shutdown standby_start switchover_cascade switchover_outage wal_consumers)
+    slow_archive slow_rejoin smart_shutdown stale_walsender standby_start
+    switchover_cascade switchover_outage wal_consumers)
 pgcm_live_files(production ${production})
 pgcm_live_files(production state_directory NEEDS root)
 

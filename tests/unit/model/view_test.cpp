@@ -75,6 +75,24 @@ TEST(Streams, is_seen_by_the_standby) {
     EXPECT_FALSE(streams(standby, primary, policy)) << "from somebody else";
 }
 
+TEST(Streams, not_by_the_walsender_from_before_a_reboot) {
+    const auto policy = two_nodes();
+    auto primary = node("a", Role::primary, 1, 0);
+    primary.replicas = {{"b", {}, "streaming", {}, {}, {}, {}}};
+    auto standby = node("b", Role::standby, 1, 0);
+    standby.primary_conninfo = "host=a";
+    EXPECT_FALSE(streams(standby, primary, policy));
+    standby.wal_receiver.emplace();
+    EXPECT_TRUE(streams(standby, primary, policy));
+
+    standby = node("b", Role::unknown, 1, 0);
+    standby.reach = Reach::rejecting;
+    standby.sqlstate = "57P03";
+    EXPECT_FALSE(streams(standby, primary, policy)) << "it is starting";
+    standby.sqlstate = "53300";
+    EXPECT_TRUE(streams(standby, primary, policy)) << "it is only out of connections";
+}
+
 TEST(Streams, is_seen_by_the_primary) {
     const auto policy = two_nodes();
     auto primary = node("a", Role::primary, 1, 0);
