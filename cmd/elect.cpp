@@ -11,8 +11,20 @@
 namespace pgcm::cmd {
 namespace {
 
+// The agents rank the standbys first, and find out only then that the best one gets no lease.
+Election with_quorum_checked(Election election, const View& view, const Policy& policy) {
+    const auto reachable = std::ranges::count(view.voters(), Reach::accepting, &Observation::reach);
+    const auto needed = majority_of(policy.voters());
+    if (!election.winner || policy.quorum != Quorum::majority || reachable >= needed) return election;
+
+    election.reasons.push_back({Rule::lease_out_of_reach,
+                                std::exchange(election.winner, std::nullopt),
+                                {{"within_reach", reachable}, {"needed", needed}}});
+    return election;
+}
+
 Result<int> show(const View& view, const State& state, const Policy& policy, const Options& options) {
-    const auto election = failover::elect(view, state, policy);
+    const auto election = with_quorum_checked(failover::elect(view, state, policy), view, policy);
     return print(options.for_people() ? output::election_table(election, options.style())
                                       : output::election_json(election, output::Layout::indented),
                  election.primary || election.winner ? done : refused);

@@ -81,6 +81,8 @@ class StandbySurvives(LostMajority):
         line = " ".join([*self.invitation.split()[:-1], f"{survivor.host}:{survivor.port}"])
         self.assertIn("pgcm recover", self.cluster.join(namesake, line).expect(5).err)
         self.assertIn("pgcm recover", str(self.cluster.status(survivor)["alerts"]))
+        election = self.cluster.pgcm(survivor, "elect").expect(5).json
+        self.assertEqual((election["winner"], election["reasons"][-1]["rule"]), (None, "lease_out_of_reach"))
 
         self.recover(survivor).expect(2)
         text = self.recover(survivor, "--dry-run", "--table").expect(0).out
