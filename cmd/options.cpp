@@ -25,10 +25,13 @@ Result<config::Config> Options::configuration(bool needs_local) const {
     if (!path) return fail(path.error());
     auto config = config::load(*path);
     if (!config && config.error().hint.empty()) config.error().hint = "pgcm.toml(5) describes the file";
-    if (config && needs_local && !config->local && config->policy.members != Edition{})
-        return fail(ErrorCode::refused, "this host is no longer a member of the cluster",
-                    config::members_path(config->state_dir) +
-                        " lists the members; run `pgcm join HOST` to add this host again");
+    if (config && !config->local && config->policy.members != Edition{}) {
+        const std::string removed = "this host is no longer a member of the cluster";
+        const auto hint =
+            config::members_path(config->state_dir) + " lists the members; run `pgcm join HOST` to add this host again";
+        if (needs_local) return fail(ErrorCode::refused, removed, hint);
+        if (for_people() && !quiet) std::cerr << "pgcm: warning: " << removed << "; " << hint << "\n";
+    }
     if (config && needs_local && !config->local)
         return fail(ErrorCode::usage, config->path + ": cluster.local is not set, and the host name matches no node",
                     "set cluster.local, or $PGCM_NODE");

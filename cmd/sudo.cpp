@@ -26,7 +26,8 @@ bool agent_can_read(const config::Config& config) {
 }  // namespace
 
 Result<void> act_as_agent_user(const config::Config& config) {
-    if (!is_superuser() || !config.local) return {};
+    const bool has_state = config.local || config.policy.members != Edition{};  // a removed host has no node
+    if (!is_superuser() || !has_state) return {};
 
     const auto agent_user = owner_name(config.state_dir);
     if (!agent_user.empty() && !may_need_root(config) && agent_can_read(config)) return switch_user(agent_user);

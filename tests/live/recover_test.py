@@ -57,6 +57,7 @@ class LostMajority(Scenario):
             self.assertIn("recovered without this host", node.log())
             self.assertEqual(node.server_processes(), [])
             self.assertIn("no longer a member", self.cluster.pgcm(node, "watch").expect(5).err)
+            self.assertIn("no longer a member", self.cluster.pgcm(node, "status", "--table").err)
             node.agent = None
 
     def bring_back(self, *nodes):
