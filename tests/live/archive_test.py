@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """A WAL archive stays complete through failovers, and what a test restore leaves in it misleads no standby."""
+import contextlib
 import shutil
 import signal
+
+import psycopg2
 
 from archiving_cluster import ArchivingCluster, append, saved_wal, switch_wal
 from processes import signal_all
@@ -88,8 +91,11 @@ class Archive(Scenario):
         self.cluster.lose_host(self.primary)
         new = self.cluster.wait_primary(self.primary)
         self.standbys.remove(new)
-        until("the other standby follows", lambda: self.standbys[0].role() == "standby" and self.standbys[0].sql(
-            f"SELECT 1 FROM pg_stat_wal_receiver WHERE received_tli = {timeline + 2}"))
+
+        def follows():
+            with contextlib.suppress(psycopg2.OperationalError):  # it restarts once, to change its target timeline
+                return self.standbys[0].sql(f"SELECT 1 FROM pg_stat_wal_receiver WHERE received_tli = {timeline + 2}")
+        until("the other standby follows", follows)
         self.replicate(new)
         self.cluster.start_agents(self.primary)
         self.assertIs(self.cluster.replicating(), new)

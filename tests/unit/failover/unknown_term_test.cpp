@@ -30,6 +30,12 @@ TEST_F(AnUnknownTerm, AllowsNoPromiseToACandidateOnAnotherTimeline) {
     EXPECT_FALSE(decide().promises);
 }
 
+TEST_F(AnUnknownTerm, AllowsNoPromiseWhileThePositionIsUnknownToo) {
+    b().replays_own_wal = true;
+    EXPECT_FALSE(decide().promises);
+    EXPECT_TRUE(says_rule(Rule::position_unknown));
+}
+
 TEST_F(AnUnknownTerm, IsLearnedByStreamingFromTheCandidateAfterAComparison) {
     give_promise();
     EXPECT_FALSE(status().reached) << "the promise does not count yet";
