@@ -161,7 +161,14 @@ Result<int> tell_steps(const OperationReport& report, const Options& options) {
 Result<int> change_members(const config::Config& config, commands::MembersRequest request, const ChangeOptions& flags,
                            const Options& options) {
     request.progress = progress(options);
-    if (flags.asks) request.agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
+    request.agree = [&](const std::string& plan) -> Result<void> {
+        if (flags.asks) return flags.confirm(options, plan);
+
+        // The lines after the summary say how the guarantee changes.
+        if (const auto end = plan.find('\n'); end != std::string::npos && options.for_people() && !options.quiet)
+            std::cerr << plan.substr(end + 1) << "\n";
+        return {};
+    };
     return tell(commands::change_members(config, request), options);
 }
 

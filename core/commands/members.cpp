@@ -58,8 +58,8 @@ class MembersCommand {
         if (request_.alters) describe("alter", request_.alters->node, "be reconfigured.");
         if (request_.removes)
             describe("remove", *request_.removes,
-                     "be removed from the cluster. Its agent exits, its replication slot is dropped, and its data "
-                     "directory stays as it is.");
+                     "be removed from the cluster. Its agent exits, its replication slot is dropped, and its server "
+                     "and data stay as they are: stop that server yourself.");
         if (request_.adds_witness) describe("add witness", request_.adds_witness->name, "vote as a witness.");
         if (request_.removes_witness) describe("remove witness", *request_.removes_witness, "no longer vote.");
         if (request_.reconfigures) {

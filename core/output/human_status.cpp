@@ -128,7 +128,7 @@ std::string status_table(const View& view, const Alerts& alerts, Verdict verdict
 
 std::string settings_table(const std::vector<NodeName>& nodes, const std::vector<SettingRow>& rows,
                            const Style& style) {
-    if (rows.empty()) return "The settings are the same on all nodes, and none waits for a restart.\n";
+    if (rows.empty()) return "The settings are the same on all reachable nodes, and none waits for a restart.\n";
     std::vector<std::string> heads{"SETTING"};
     for (const auto& node : nodes) heads.push_back(printable(node.str()));
     Table table{heads};

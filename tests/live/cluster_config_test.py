@@ -61,7 +61,7 @@ class ClusterConfig(DefaultCluster):
         self.assertEqual(finding["remedy"], "pgcm config set sync.strict=true")
         down, postmaster = self.standbys[1], self.primary.postmaster()
         self.cluster.lose_host(down)
-        self.config("set", "sync.strict=true").expect(0)
+        self.assertIn("Every commit will wait", self.config("set", "sync.strict=true", "--table").expect(0).err)
         self.assertEqual(self.primary.value("SHOW synchronous_standby_names"), 'ANY 1 ("p2", "p3")')
 
         self.cluster.start_agents(down)
