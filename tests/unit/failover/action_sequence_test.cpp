@@ -100,6 +100,22 @@ TEST(ActionBackoff, applies_to_a_rejoin_that_finds_diverged_wal_and_ends_with_st
     EXPECT_FALSE(agent.state().parted_from);
 }
 
+TEST(ActionBackoff, grows_for_a_follow_that_fails_while_the_standby_streams_under_another_name) {
+    PromisingAgent agent;
+    agent.b().reach = Reach::accepting;
+    agent.b().mark = agent.local().mark;
+    agent.b().replicas = {Replica{"walreceiver", {}, "streaming", {}, {}, {}, {}}};
+    agent.local().server_version = 150000;
+    agent.local().wal_receiver = WalReceiver{"streaming", "b", 5432, {}, Timeline{1}, 0ms};
+
+    for (const auto pause : {1s, 2s}) {
+        agent.fail(agent.begin(ActionKind::follow));
+        agent.turn();
+        EXPECT_EQ(agent.state().not_before.at("follow"), agent.now + pause);
+        agent.now += pause;
+    }
+}
+
 TEST(ActionBackoff, applies_to_a_former_primary_until_it_accepts_connections_as_a_standby) {
     SteppedAgent agent;
     agent.be_down();
