@@ -89,8 +89,6 @@ bool has_no_less_wal(const DecisionContext& context, const Observation& candidat
 // The best of the others who ask for promises, if this node may give it one.
 std::optional<Asked> best_asking(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (may_be_promoted_yet(context)) return std::nullopt;
-
     std::optional<Asked> best;
     for (const auto& node : view.nodes) {
         if (node.node == local.node || !accepts_as(Role::standby, node)) continue;
@@ -132,6 +130,15 @@ void learn_term_from_candidate(DecisionContext& context) {
     const bool still_asks = word && word->promise == state.promise && word->reached;
     if (still_asks && accepts_as(Role::standby, *candidate) && has_no_less_wal(context, *candidate, *word->reached))
         context.act(ActionKind::follow, candidate->node);
+}
+
+// The election may need the promise of this node, whose server may have been asked to promote itself. If an agent ended
+// just before it asked, that promotion never comes. Only a restart of the server rules it out.
+void cancel_promotion(DecisionContext& context, Term higher) {
+    context.say(Rule::higher_term, {},
+                {{"term", std::int64_t{higher}}, {"ours", std::int64_t{context.state.promotes->term}}});
+    context.act(ActionKind::fence, context.local.node);
+    context.decision.fence_at = context.view.at;
 }
 
 // How many nodes do not hear the primary, this one among them.
@@ -331,11 +338,15 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
     if (!position(local)) return context.say(Rule::position_unknown, local.node);
     context.decision.says.misses = true;
     if (view.lease && view.lease->locked_since && view.lease->term == state.asked) wish_promised(context);
-    if (const auto asks = best_asking(context)) {
+    const auto asks = best_asking(context);
+    if (asks && !may_be_promoted_yet(context)) {
         context.say(Rule::promises_to_candidate, asks->promise.to, {{"term", std::int64_t{asks->promise.term}}});
         context.decision.promises = asks->promise;
         return;
     }
+    if (asks && policy.managed && view.at >= lost_at + ripening(policy.lease_ttl))
+        return cancel_promotion(context, asks->promise.term);
+
     const auto own = progress_of(local, state);
     if (!own) return learn_term_from_candidate(context);
     if (leaves_it_to_candidate(context)) return;

@@ -104,6 +104,38 @@ TEST_F(GivingAPromise, WaitsOutAForgottenPromiseAfterTheStateFileIsLost) {
     EXPECT_EQ(decide().promises, promise(7, "c"));
 }
 
+// An earlier agent may have asked the local server for its promotion, and c now asks for term 7.
+struct AnUncertainPromotion : StrictCluster {
+    AnUncertainPromotion() {
+        state.promotes = Promoted{Timeline{2}, 6, *view.host->postmaster_pid};
+        says("c", "promises misses_primary above=7 promise=7:c wal=5:0/5000");
+        pass(ripening(policy.lease_ttl) - 1ns);
+    }
+};
+
+TEST_F(AnUncertainPromotion, IsCancelledByARestartWhenTheElectionLasts) {
+    EXPECT_FALSE(plans(ActionKind::fence));
+
+    pass(1ns);
+    EXPECT_FALSE(decide().promises);
+    EXPECT_TRUE(plans(ActionKind::fence));
+    EXPECT_EQ(decide().fence_at, view.at);
+    EXPECT_TRUE(says_rule(Rule::higher_term));
+
+    view.host->postmaster_pid = 78;
+    EXPECT_EQ(decide().promises, promise(7, "c"));
+}
+
+TEST_F(AnUncertainPromotion, IsLeftAloneIfNobodyAsksOrTheServerIsNotManaged) {
+    pass(1ns);
+    policy.managed = false;
+    EXPECT_FALSE(plans(ActionKind::fence));
+
+    policy.managed = true;
+    says("c", "promises misses_primary above=5");
+    EXPECT_FALSE(plans(ActionKind::fence));
+}
+
 struct AGivenPromise : StrictCluster {
     AGivenPromise() { promise_term_7_to_c(); }
 };
