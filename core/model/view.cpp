@@ -22,7 +22,11 @@ bool answers(const Observation& node) {
 bool has_no_walreceiver(const Observation& standby) {
     constexpr std::string_view cannot_connect_now = "57P03";
     if (standby.reach == Reach::rejecting) return standby.sqlstate == cannot_connect_now;
-    return standby.primary_conninfo && !standby.wal_receiver;
+    if (!standby.primary_conninfo) return false;
+
+    // One that is refused its slot says "streaming" for a moment at each attempt, but gets no message.
+    const auto& receiver = standby.wal_receiver;
+    return !receiver || (receiver->status == "streaming" && !receiver->message_age);
 }
 
 // How many standbys the primary feeds whose names are no node's.

@@ -63,10 +63,12 @@ constexpr std::string_view walsenders = R"((SELECT array_agg(pid) AS pids,
   )";
 
 // What the walreceiver and the startup process do is read before the positions: these are then no older.
+// A new walreceiver has no message age until its first message, for a second at most (FACTS.md 48).
 constexpr std::string_view status_columns = R"(
   a.*, w.replicas,
   (SELECT row_to_json(r) FROM (SELECT status, sender_host, sender_port, slot_name, received_tli,
-    (extract(epoch FROM clock_timestamp() - last_msg_receipt_time) * 1000)::int8 AS message_age_ms
+    CASE WHEN last_msg_send_time <> last_msg_receipt_time OR last_msg_receipt_time < clock_timestamp() - interval '1s'
+    THEN (extract(epoch FROM clock_timestamp() - last_msg_receipt_time) * 1000)::int8 END AS message_age_ms
     FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL) r) AS wal_receiver,
   CASE WHEN pg_is_in_recovery() THEN pg_last_wal_receive_lsn() END AS received,
   CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() END AS replayed,

@@ -71,13 +71,28 @@ class Follow {
   private:
     milliseconds patience() const { return request_.relays ? site_.follow_check_after : 0ms; }
 
-    // After a power loss of this host, its old walsender holds the slot until the connection times out.
-    Detail provide_free_slot() {
+    // After a power loss of this host, its old walsender holds the slot until the connection times out. It is older
+    // than the local server. Ages are compared, because the clocks may differ. The role may lack the privileges.
+    asio::awaitable<void> end_stale_walsender() {
+        const auto quoted = [](const auto& value) { return postgres::Session::quote_literal(value.value_or("0")); };
         std::string sql =
-            "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE active"
-            " AND slot_type = 'physical' AND slot_name = " +
+            "SELECT pid, extract(epoch FROM clock_timestamp() - backend_start) FROM pg_stat_replication"
+            " JOIN pg_replication_slots ON active_pid = pid WHERE slot_type = 'physical' AND slot_name = " +
             postgres::Session::quote_literal(request_.slot);
-        if (walreceiver_.empty()) (void)co_await primary_.ask(std::move(sql));  // the role may lack the privilege
+        const auto holder = co_await primary_.ask(std::move(sql));
+        if (!holder || holder->rows.empty()) co_return;
+
+        sql = "SELECT extract(epoch FROM clock_timestamp() - pg_postmaster_start_time()) < " +
+              quoted(holder->rows[0].at(1));
+        const auto is_older = co_await local_.ask(std::move(sql));
+        if (!is_older || is_older->single() != "t") co_return;
+
+        sql = "SELECT pg_terminate_backend(" + quoted(holder->rows[0].at(0)) + ")";
+        (void)co_await primary_.ask(std::move(sql));
+    }
+
+    Detail provide_free_slot() {
+        co_await end_stale_walsender();
         co_return co_await provide_slot(primary_, request_.slot);
     }
 

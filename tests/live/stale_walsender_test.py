@@ -15,6 +15,7 @@ class StaleWalsender(DefaultCluster):
 
     def test_the_standby_streams_and_acknowledges_again(self):
         standby = self.standbys[0]
+        conninfo = standby.value("SHOW primary_conninfo")
         self.primary.sql("ALTER SYSTEM SET wal_sender_timeout = 0")
         self.primary.sql("SELECT pg_reload_conf()")
         self.cluster.lose_host(standby)
@@ -22,14 +23,14 @@ class StaleWalsender(DefaultCluster):
 
         # Loopback has no half-open connections, so a client that never replies stands in for the old one.
         silent = self.enterContext(contextlib.closing(psycopg2.connect(
-            **self.primary.superuser, application_name=standby.name,
+            conninfo, passfile=str(self.cluster.dir / ".pgpass"),
             connection_factory=psycopg2.extras.PhysicalReplicationConnection)))
         position = self.primary.value("SELECT pg_current_wal_flush_lsn()")
         silent.cursor().start_replication(slot_name=f"pgcm_{standby.name}", start_lsn=position)
 
         self.cluster.start_agents(standby)
         until("the standby streams", lambda: standby.role() == "standby" and standby.sql(
-            "SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'"))
+            "SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'"))
         until("commits wait for it", lambda: self.primary.value("SHOW synchronous_standby_names") == "*")
         with Writer(self.cluster) as writer:
             writer.wait_rows(5, self.primary)

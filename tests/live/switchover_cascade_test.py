@@ -20,7 +20,7 @@ class Cascade(DefaultCluster):
         signal_all([self.primary.agent.pid], signal.SIGSTOP)
         self.addCleanup(self.resume_agent)
         pool = self.enterContext(ThreadPoolExecutor())
-        command = pool.submit(self.cluster.pgcm, target, "switchover", "--to", target.name, "--yes")
+        command = pool.submit(self.cluster.pgcm, self.primary, "switchover", "--to", target.name, "--yes")
         until("the standbys move", lambda: standbys_of(target) == {node.name for node in moving})
         return command
 

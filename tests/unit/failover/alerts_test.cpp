@@ -35,6 +35,7 @@ struct Pair {
         b().upstream = Address{"a", 5432};
         b().wal_receiver = WalReceiver{};
         b().wal_receiver->status = "streaming";
+        b().wal_receiver->message_age = 0ms;
     }
     Observation& a() { return view.nodes[0]; }
     Observation& b() { return view.nodes[1]; }

@@ -29,7 +29,7 @@ struct Subscribed {
         view.nodes[0].replicas = {Replica{application_name(called("b")), {}, "streaming", {}, {}, {}, {}}};
         view.nodes[1].upstream = Address{"a", 5432};
         view.nodes[1].primary_conninfo = "host=a dbname=pgcm";
-        view.nodes[1].wal_receiver.emplace().status = "streaming";
+        view.nodes[1].wal_receiver = WalReceiver{"streaming", {}, {}, {}, {}, 0ms};
     }
     std::optional<Action> action() const {
         const auto actions = decide(view, {}, policy).actions;

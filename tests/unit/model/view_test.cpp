@@ -82,7 +82,9 @@ TEST(Streams, not_by_the_walsender_from_before_a_reboot) {
     auto standby = node("b", Role::standby, 1, 0);
     standby.primary_conninfo = "host=a";
     EXPECT_FALSE(streams(standby, primary, policy));
-    standby.wal_receiver.emplace();
+    standby.wal_receiver.emplace().status = "streaming";
+    EXPECT_FALSE(streams(standby, primary, policy)) << "it is about to be refused its slot";
+    standby.wal_receiver->message_age = 0ms;
     EXPECT_TRUE(streams(standby, primary, policy));
 
     standby = node("b", Role::unknown, 1, 0);
