@@ -27,6 +27,18 @@ bool may_be_promoted_yet(const DecisionContext& context) {
            view.host->postmaster_pid == state.promotes->postmaster_pid;
 }
 
+// Its standbys take the next timeline for that of the announced promotion. So it announces none while it may still
+// relay the timeline of another candidate.
+Term term_to_announce(const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const auto* upstream = upstream_of(local, policy);
+    if (upstream == nullptr) return state.asked;
+
+    const auto* seen = view.find(upstream->name);
+    const bool is_standby = seen != nullptr && accepts_as(Role::standby, *seen);
+    return upstream->name == state.last_primary && !is_standby ? state.asked : 0;
+}
+
 // The server of the last primary does not run, but its agent does, for it has the vote of the local server.
 bool agent_sees_to_it(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
@@ -280,7 +292,7 @@ void say_word(DecisionContext& context) {
     const bool adopts = serving.empty() && state.operation == name_of(ActionKind::adopt);
     if (reached && (is_promoted || adopts)) {
         word.misses = true;
-        if (is_promoted) word.promotes = state.asked;
+        if (is_promoted) word.promotes = term_to_announce(context);
         word.promise = Promise{state.asked, local.node};
         word.reached = reached;
         return;
@@ -363,7 +375,7 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
             context.say(Rule::manual_mode, local.node);
         else if (has_promises(context, *own, handed) && may_lead(context) && sync_ready) {
             context.act(ActionKind::promote, local.node);
-            context.decision.says.promotes = state.asked;  // the look that begins now tells it
+            context.decision.says.promotes = term_to_announce(context);  // the look that begins now tells it
         }
     } else if (election.winner) {
         wish(context, LeaseWishKind::none);  // its turn, not ours

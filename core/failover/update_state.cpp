@@ -146,6 +146,15 @@ void bind_to_local_wal(State& state, const View& view) {
     if (term_of(*local) > bound_by_wal(state)) state.follows = local->mark;
 }
 
+// PROTOCOL.md, "Releasing". A promotion that was announced for the released term will not come either.
+void note_release(State& state, const View& view, const Policy& policy) {
+    if (!state.promise || !is_free(*state.promise, view, policy)) return;
+
+    const bool was_announced = state.promotes && state.promotes->postmaster_pid == 0;
+    if (was_announced && state.promotes->term == word_of(state.promise->to, view, policy)->free) state.promotes.reset();
+    if (!state.promise_is_final) state.promise.reset();
+}
+
 }  // namespace
 
 State update_state(const State& before, const View& view, const Policy& policy) {
@@ -157,7 +166,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     if (serving.size() == 1) learn_from_primary(state, *serving.front(), view.at);
     if (const auto* local = view.local_node(); local != nullptr && serving.size() == 1)
         note_upstream(state, *local, *serving.front(), policy);
-    if (state.promise && !state.promise_is_final && is_free(*state.promise, view, policy)) state.promise.reset();
+    note_release(state, view, policy);
     note_candidate(state, view, policy);
     state.by_promises = elects_by_promises(state, view, policy);
     if (!serving.empty()) state.vetoed.reset();

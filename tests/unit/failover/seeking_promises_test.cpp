@@ -132,6 +132,24 @@ TEST_F(AnElectedCandidate, AnnouncesTheTermOfItsPromotion) {
     EXPECT_EQ(status().promotes, 6U);
 }
 
+TEST_F(AnElectedCandidate, AnnouncesNoTermWhileItMayRelayAnotherPromotion) {
+    state.operation = name_of(ActionKind::promote);
+    b().upstream = Address{"c", 5432};
+    EXPECT_EQ(status().promotes, 0U);
+
+    state.last_primary = called("c");
+    EXPECT_EQ(status().promotes, 0U) << "it is a standby again";
+
+    lose(c(), Reach::refused);
+    EXPECT_EQ(status().promotes, 6U);
+
+    state.last_primary = called("a");
+    EXPECT_EQ(status().promotes, 0U) << "it may have been promoted unseen";
+
+    b().upstream.reset();
+    EXPECT_EQ(status().promotes, 6U);
+}
+
 TEST_F(AnElectedCandidate, IsNotPromotedBeforeItsCommitsWouldWaitForStandbys) {
     b().synchronous_standby_names = "";
     EXPECT_TRUE(plans(ActionKind::set_sync_names));

@@ -129,6 +129,19 @@ TEST_F(WalFromACandidate, IsExpectedOnlyByAStandbyThatPointsAtIt) {
     EXPECT_EQ(update().promotes, (Promoted{Timeline{2}, 7}));
 }
 
+TEST_F(WalFromACandidate, IsNoLongerExpectedOnceItsTermIsReleased) {
+    const Promoted announced{Timeline{2}, 7}, own{Timeline{2}, 7, 77};
+    const auto after_release = [&](const Promoted& expected, const std::string& term) {
+        state.promise = promise(7, "c");
+        state.promotes = expected;
+        says("c", "promises above=" + term + " free=" + term);
+        return update().promotes;
+    };
+    EXPECT_FALSE(after_release(announced, "7"));
+    EXPECT_EQ(after_release(announced, "8"), announced) << "it may have been promoted with 7";
+    EXPECT_EQ(after_release(own, "7"), own);
+}
+
 TEST_F(WalFromACandidate, IsNotExpectedOnTopOfWalOfAnUnknownTerm) {
     says("c", "promises promotes=7 promise=7:c wal=5:0/5000");
     b().timeline = Timeline{3};
