@@ -8,6 +8,7 @@
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include "model/view.hpp"
 #include "postgres/role_settings.hpp"
 #include "postgres/timeline_history.hpp"
 
