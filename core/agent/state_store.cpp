@@ -7,6 +7,7 @@
 #include "failover/update_state.hpp"
 #include "os/files.hpp"
 #include "os/ownership.hpp"
+#include "os/server_processes.hpp"
 #include "output/document.hpp"
 #include "postgres/role_settings.hpp"
 
@@ -44,6 +45,14 @@ ordered_json list_of(const std::vector<failover::LeaseRecord::Kept>& votes) {
 }
 
 // False: a voter has no name.
+// In a time namespace the boot id has a suffix, which release 1b31de0 did not write. Its guard, if it still runs,
+// proves that the container was not restarted.
+bool is_lease_of_this_boot(const ordered_json& document, const std::string& boot) {
+    if (document.at("boot_id") == boot) return true;
+    return document.at("boot_id") == boot.substr(0, boot.find('/')) &&
+           start_ticks(document.at("guard_pid").get<int>()) == document.at("guard_start_ticks").get<std::uint64_t>();
+}
+
 bool read_list(const ordered_json& list, std::vector<failover::LeaseRecord::Kept>& votes) {
     for (const auto& vote : list) {
         const auto voter = NodeName::make(vote.at("voter").get<std::string>());
@@ -126,7 +135,7 @@ LeaseFileContent load_lease_file(const std::string& directory, const std::string
     if (document.at("schema") != "pgcm.lease/1") return {};
     LeaseFileContent file;
     file.record.ttl = milliseconds{document.value("ttl_ms", std::int64_t{0})};
-    if (document.at("boot_id") != boot) return file;
+    if (!is_lease_of_this_boot(document, boot)) return file;
     file.record.term = document.at("term").get<Term>();
     file.record.postmaster_pid = document.at("postmaster_pid").get<int>();
     if (!read_list(document.at("votes"), file.record.votes)) return {};

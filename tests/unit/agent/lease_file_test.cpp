@@ -2,9 +2,12 @@
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
+
+#include "os/server_processes.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -45,6 +48,19 @@ TEST_F(RunFiles, of_another_boot_tell_the_ttl_alone) {
     EXPECT_TRUE(read.record.votes.empty());
     EXPECT_EQ(read.record.ttl, 5s) << "whoever led then may do so still";
     EXPECT_EQ(read.guard_pid, 0);
+}
+
+TEST_F(RunFiles, of_a_release_that_ignored_time_namespaces_count_while_its_guard_runs) {
+    const auto votes = [&](const std::string& written_in, std::uint64_t guard_ticks) {
+        const LeaseFileContent file{{4, 77, {{called("a"), BootTime{6s}}}}, getpid(), guard_ticks};
+        EXPECT_TRUE(store_lease_file(directory, lease_document(file, written_in)));
+        return load_lease_file(directory, "this boot/-8842").record.votes.size();
+    };
+    const auto ticks = start_ticks(getpid()).value();
+    EXPECT_EQ(votes("this boot", ticks), 1U);
+    EXPECT_EQ(votes("this boot", ticks + 1), 0U);
+    EXPECT_EQ(votes("this boot/-17", ticks), 0U);
+    EXPECT_EQ(votes("that boot", ticks), 0U);
 }
 
 TEST_F(RunFiles, are_written_over_while_they_fit_into_a_page) {
