@@ -146,7 +146,7 @@ void bind_to_local_wal(State& state, const View& view) {
     if (term_of(*local) > bound_by_wal(state)) state.follows = local->mark;
 }
 
-// PROTOCOL.md, "Releasing". A promotion that was announced for the released term will not come either.
+// PROTOCOL.md, "Failover by promises". A promotion that was announced for a released term will not come.
 void note_release(State& state, const View& view, const Policy& policy) {
     if (!state.promise || !is_free(*state.promise, view, policy)) return;
 
