@@ -44,7 +44,6 @@ ordered_json list_of(const std::vector<failover::LeaseRecord::Kept>& votes) {
     return list;
 }
 
-// False: a voter has no name.
 // In a time namespace the boot id has a suffix, which release 1b31de0 did not write. Its guard, if it still runs,
 // proves that the container was not restarted.
 bool is_lease_of_this_boot(const ordered_json& document, const std::string& boot) {
@@ -53,6 +52,7 @@ bool is_lease_of_this_boot(const ordered_json& document, const std::string& boot
            start_ticks(document.at("guard_pid").get<int>()) == document.at("guard_start_ticks").get<std::uint64_t>();
 }
 
+// False: a voter has no name.
 bool read_list(const ordered_json& list, std::vector<failover::LeaseRecord::Kept>& votes) {
     for (const auto& vote : list) {
         const auto voter = NodeName::make(vote.at("voter").get<std::string>());
