@@ -162,11 +162,13 @@ class Proxied(Scenario):
             asked.sendall(b"show stat\n")
             with asked.makefile() as answer:
                 rows = list(csv.DictReader(line for line in answer if line.strip()))
-        return {(row["# pxname"], row["svname"]): row["check_code"] for row in rows if row["svname"] in self.cluster.nodes}
+        return {(row["# pxname"], row["svname"]): (row["check_code"], row["status"]) for row in rows
+                if row["svname"] in self.cluster.nodes}
 
     def assert_led_by_checks(self, primary):
-        wanted = {("primary", node.name): "200" if node is primary else "503" for node in self.cluster}
-        wanted |= {("standbys", node.name): "503" if node is primary else "200" for node in self.cluster}
+        up, down = ("200", "UP"), ("503", "DOWN")  # after the first 503, a server still gets connections
+        wanted = {("primary", node.name): up if node is primary else down for node in self.cluster}
+        wanted |= {("standbys", node.name): down if node is primary else up for node in self.cluster}
         until(lambda: f"checks that lead to {primary.name}: {self.checks()}", lambda: self.checks() == wanted)
 
     def test_pgbench_goes_on(self):
