@@ -26,6 +26,7 @@ constexpr auto cluster_wide_keys = std::to_array<std::string_view>({
     "timing.primary_start_timeout",
     "timing.follow_check_after",
     "timing.command_timeout",
+    "timing.drain_timeout",
     "failover.mode",
     "failover.quorum",
     "failover.on_crash",
@@ -61,6 +62,7 @@ Error not_cluster_wide(std::string_view key) {
                 "edit pgcm.toml on each host, then run: sudo systemctl reload pgcm-watch"};
     if (section->section == "node") error.hint = "pgcm alter NODE KEY=VALUE";
     if (section->section == "witness") error.hint = "pgcm witness add NAME CONNINFO";
+    if (section->section == "pooler") error.hint = "pgcm pooler add NAME CONNINFO";
     return error;
 }
 

@@ -19,10 +19,12 @@ struct Node {
     bool synchronous = true;
     std::string site{};
     bool votes = true;
-    std::string follows{};  // a node's name; empty: the primary
-    milliseconds delay{0};  // of its replay
-    bool reads = true;      // load balancers may send it readers
-    std::string slot{};     // its replication slot; empty: by the pattern postgres.slot
+    std::string follows{};      // a node's name; empty: the primary
+    milliseconds delay{0};      // of its replay
+    bool reads = true;          // load balancers may send it readers
+    std::string slot{};         // its replication slot; empty: by the pattern postgres.slot
+    std::string maintenance{};  // who paused the node, and why; empty: it is not in maintenance
+    bool takes_readers() const { return reads && maintenance.empty(); }
     // It never leads, and no commit waits for it.
     bool is_copy() const { return !votes || !follows.empty() || delay > milliseconds{0}; }
     bool operator==(const Node&) const = default;
@@ -32,6 +34,14 @@ struct Witness {
     NodeName name;
     Conninfo conninfo;
     bool operator==(const Witness&) const = default;
+};
+
+// The admin console of a PgBouncer.
+struct Pooler {
+    NodeName name;
+    Conninfo conninfo;
+    bool of_cluster = false;  // stored by `pgcm pooler add`, not in the file
+    bool operator==(const Pooler&) const = default;
 };
 
 struct Lease {
@@ -76,7 +86,7 @@ enum class Durability { automatic, strict, relaxed, async };
 // "sync.strict" and its value as TOML; see config/cluster_keys.hpp.
 using ClusterKeys = std::map<std::string, std::string>;
 
-enum class Source { file, cluster };
+enum class Source { file, cluster, upgrade };
 
 // A key or a member in the file that has no effect, because the cluster has another value.
 struct Override {
@@ -97,8 +107,10 @@ struct Config {
     std::string dbname = "postgres";
     std::vector<Node> nodes;
     std::vector<Witness> witnesses;
+    std::vector<Pooler> poolers{};
     ServerSettings server;
     milliseconds command_timeout{60000};
+    milliseconds drain_timeout{2000};
     Lease lease;
     Network network;
     Serve serve;

@@ -28,12 +28,22 @@ void list_members(Keys& keys, Config& config) {
         keys.duration("delay", node.delay, 0ms, 30 * day);
         keys.flag("reads", node.reads);
         keys.rare_text("slot", node.slot);
+        keys.rare_text("maintenance", node.maintenance);
     }
     config.witnesses.resize(keys.count("witness", config.witnesses.size()));
     for (std::size_t i = 0; i < config.witnesses.size(); ++i) {
         keys.section("witness", i);
         keys.name("name", config.witnesses[i].name);
         keys.conninfo("conninfo", config.witnesses[i].conninfo);
+    }
+}
+
+void list_poolers(Keys& keys, std::vector<Pooler>& poolers) {
+    poolers.resize(keys.count("pooler", poolers.size()));
+    for (std::size_t i = 0; i < poolers.size(); ++i) {
+        keys.section("pooler", i);
+        keys.name("name", poolers[i].name);
+        keys.conninfo("conninfo", poolers[i].conninfo);
     }
 }
 
@@ -62,6 +72,7 @@ void list_rules(Keys& keys, Config& config) {
     keys.duration("primary_start_timeout", policy.primary_start_timeout, 0ms, day);
     keys.duration("follow_check_after", policy.follow_check_after, 0ms, day);
     keys.duration("command_timeout", config.command_timeout, 100ms, day);
+    keys.duration("drain_timeout", config.drain_timeout, 100ms, std::chrono::minutes{1});
     keys.section("failover");
     keys.one_of("mode", policy.mode);
     keys.one_of("quorum", policy.quorum);
@@ -135,6 +146,7 @@ void list_commands(Keys& keys, Config& config) {
 
 void list_keys(Keys& keys, Config& config) {
     list_members(keys, config);
+    list_poolers(keys, config.poolers);
     list_postgres(keys, config.server);
     list_rules(keys, config);
     list_service(keys, config);

@@ -5,6 +5,7 @@
 #include "config/cluster_keys.hpp"
 #include "config/sources.hpp"
 #include "config/transition.hpp"
+#include "config/upgraded_paths.hpp"
 #include "config/validate.hpp"
 #include "model/slot_names.hpp"
 
@@ -30,6 +31,8 @@ void fill_policy(Config& config) {
         config.durability == Durability::async && policy.sync_mode == SyncMode::automatic && !policy.sync_strict;
     for (const auto& node : config.nodes) {
         NodePolicy entry{node.name, node.priority, node.nofailover, {}, node.synchronous && !is_async, node.site};
+        entry.maintenance = node.maintenance;
+        if (!node.maintenance.empty()) entry.nofailover = true;
         const auto add = [&](const Conninfo& conninfo) {
             for (auto& address : conninfo.addresses())
                 if (!address.host.empty() &&
@@ -71,7 +74,7 @@ Result<Config> load(const std::string& path, const HostIdentity& around, const s
     if (!file) return fail(file.error());
     const auto place = without_members(file->text, path);
     const auto members = told ? told : kept_members(place.state_dir, place.cluster);
-    return parse(file->text, path, around, file->others_may_read, members);
+    return parse(file->text, path, around, file->others_may_read, members).and_then(with_upgraded_paths);
 }
 
 Result<Config> parse(std::string_view toml, std::string_view path, const HostIdentity& around, bool others_may_read,
@@ -89,6 +92,7 @@ Result<Config> parse(std::string_view toml, std::string_view path, const HostIde
         config.cluster_keys = cluster_keys_of(*members);
     }
     list_keys(reader, config);
+    if (members) std::ranges::copy(poolers_of(*members), std::back_inserter(config.poolers));
     validate(reader, config, around);
     if (reader.error()) return fail(*reader.error());
     fill_policy(config);

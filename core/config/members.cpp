@@ -8,6 +8,7 @@
 #include "config/cluster_keys.hpp"
 #include "config/nearest.hpp"
 #include "config/subcommands.hpp"
+#include "config/transition.hpp"
 #include "config/values.hpp"
 #include "os/files.hpp"
 
@@ -64,10 +65,15 @@ Result<Members> members_of(const Config& config, Edition edition) {
         if (has_password(node.conninfo) || has_password(node.local_conninfo)) return refuse(node.name);
     for (const auto& witness : config.witnesses)
         if (has_password(witness.conninfo)) return refuse(witness.name);
-    return with_cluster_keys({edition, sections_of_members(show(config))}, config.cluster_keys);
+    for (const auto& pooler : config.poolers)
+        if (pooler.of_cluster && has_password(pooler.conninfo)) return refuse(pooler.name);
+
+    auto members = with_cluster_keys({edition, sections_of_members(show(config))}, config.cluster_keys);
+    return with_poolers(std::move(members), config.poolers);
 }
 
 Members without_defaults(Members members) {
+    members = with_poolers(std::move(members), {});
     Config one_node;
     one_node.nodes.resize(1);
     for (const auto& line : postgres::split(sections_of_members(show(one_node)), '\n'))

@@ -23,7 +23,7 @@ Result<Members> members_of(const Config& config, Edition edition);
 // With other values for the keys of a node, each as "priority=200". Error: usage, there is no such node or key.
 Result<Members> altered(Members members, const NodeName& node, const std::vector<std::string>& keys);
 
-// Without the keys of [[node]] that have their default value.
+// Without the keys of [[node]] that have their default value, and without the poolers.
 Members without_defaults(Members members);
 
 // The text of a configuration file with these nodes and witnesses in the place of its own. Nothing else is copied from

@@ -143,6 +143,7 @@ const std::vector<SectionKeys>& known_sections() {
         Config one_of_each;
         one_of_each.nodes.resize(1);
         one_of_each.witnesses.resize(1);
+        one_of_each.poolers.resize(1);
         return Shown(one_of_each).sections();
     }();
     return sections;

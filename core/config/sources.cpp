@@ -17,6 +17,11 @@ std::optional<std::size_t> index_of(const std::vector<Member>& members, const No
     return static_cast<std::size_t>(found - members.begin());
 }
 
+// The poolers of the cluster are added to those of the file, and override none.
+bool is_of_pooler(const Entry& entry) {
+    return entry.label.starts_with("pooler.");
+}
+
 // Compares the keys that a file sets with their effective values.
 class OverrideFinder {
   public:
@@ -73,7 +78,7 @@ std::vector<Override> find_overrides(const Config& effective, const Reader& file
     const OverrideFinder finder{effective, written};
     std::vector<Override> overrides;
     for (const auto& entry : entries_of(written)) {
-        if (!file.given(entry.label, entry.index.value_or(0))) continue;
+        if (!file.given(entry.label, entry.index.value_or(0)) || is_of_pooler(entry)) continue;
         if (auto found = entry.index ? finder.of_member(entry) : finder.of_key(entry))
             overrides.push_back(std::move(*found));
     }
@@ -89,7 +94,8 @@ std::string Entry::path() const {
 Sources find_sources(const Config& effective, const Reader& file, const Config& written, bool has_membership) {
     Sources sources;
     for (const auto& entry : entries_of(effective)) {
-        if (entry.index ? has_membership : effective.cluster_keys.contains(entry.label))
+        const bool is_stored = is_of_pooler(entry) ? effective.poolers.at(*entry.index).of_cluster : has_membership;
+        if (entry.index ? is_stored : effective.cluster_keys.contains(entry.label))
             sources.given[entry.path()] = Source::cluster;
         else if (file.given(entry.label, entry.index.value_or(0)))
             sources.given[entry.path()] = Source::file;

@@ -6,6 +6,7 @@ namespace pgcm::config {
 namespace {
 
 constexpr std::string_view transition_prefix = "\n# transition: ", proposal_prefix = "\n# proposed witness: ";
+constexpr std::string_view poolers_prefix = "\n# poolers: ";
 
 // The rest of the line with that prefix.
 std::optional<std::string> annotation(const Members& members, std::string_view prefix) {
@@ -92,6 +93,23 @@ Members with_proposed_witness(Members members, const std::optional<Witness>& wit
     nlohmann::json value;
     if (witness) value = {{"name", witness->name.str()}, {"conninfo", witness->conninfo.str()}};
     return with_annotation(std::move(members), proposal_prefix, value);
+}
+
+std::vector<Pooler> poolers_of(const Members& members) try {
+    std::vector<Pooler> poolers;
+    for (const auto& value : nlohmann::json::parse(annotation(members, poolers_prefix).value_or("[]")))
+        poolers.push_back({read_member_name(value.at("name")),
+                           Conninfo::parse(value.at("conninfo").get<std::string>()).value(), true});
+    return poolers;
+} catch (const std::exception&) {
+    return {};
+}
+
+Members with_poolers(Members members, const std::vector<Pooler>& poolers) {
+    nlohmann::json values;
+    for (const auto& pooler : poolers)
+        if (pooler.of_cluster) values.push_back({{"name", pooler.name.str()}, {"conninfo", pooler.conninfo.str()}});
+    return with_annotation(std::move(members), poolers_prefix, values);
 }
 
 }  // namespace pgcm::config

@@ -1,6 +1,6 @@
 #pragma once
-// What a membership version says about the change in progress. It is stored in comment lines: earlier releases skip
-// them, and the next version, which members_of() writes, has none.
+// What a membership version says in comment lines, which earlier releases skip: the change in progress, which the next
+// version of members_of() no longer has, and the poolers.
 #include "config/members.hpp"
 #include "model/transition.hpp"
 
@@ -14,5 +14,9 @@ void apply_transition(const Members& members, Policy& policy);
 // A witness without a vote yet, to which all agents try to log in.
 std::optional<Witness> proposed_witness(const Members& members);
 Members with_proposed_witness(Members members, const std::optional<Witness>& witness);
+
+std::vector<Pooler> poolers_of(const Members& members);
+// Stores those that are not from a file.
+Members with_poolers(Members members, const std::vector<Pooler>& poolers);
 
 }  // namespace pgcm::config

@@ -190,6 +190,19 @@ void validate_members(Reader& reader, Config& config, const HostIdentity& around
     find_local_node(reader, config, around);
 }
 
+void validate_poolers(Reader& reader, const std::vector<Pooler>& poolers) {
+    for (std::size_t i = 0; i < poolers.size(); ++i) {
+        const auto& [name, conninfo, of_cluster] = poolers[i];
+        if (name.str().empty()) reader.fail("pooler.name", "is missing", "each pooler needs a unique name", i);
+        if (std::ranges::count(poolers, name, &Pooler::name) > 1)
+            reader.fail("pooler.name", "two poolers are called " + toml_string(name.str()),
+                        "each pooler needs a unique name, in the file and in `pgcm pooler add`", i);
+        if (!conninfo.get("host") && !conninfo.get("hostaddr"))
+            reader.fail("pooler.conninfo", "names no host", "write \"host=... port=6432\"", i);
+        if (const auto wrong = wrong_ports(conninfo); !wrong.empty()) reader.fail("pooler.conninfo", wrong, {}, i);
+    }
+}
+
 // The keys of [sync] that neither the file nor the cluster sets.
 void derive_sync(const Reader& reader, Config& config) {
     auto& policy = config.policy;
@@ -423,6 +436,7 @@ void validate_server(Reader& reader, Config& config) {
 
 void validate(Reader& reader, Config& config, const HostIdentity& around) {
     validate_members(reader, config, around);
+    validate_poolers(reader, config.poolers);
     validate_server(reader, config);
     validate_rules(reader, config);
 }

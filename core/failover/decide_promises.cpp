@@ -192,6 +192,29 @@ bool may_ask_now(DecisionContext& context, const Election& election, BootTime lo
     return false;
 }
 
+// A standby that is never promoted, but has more WAL of the same promotion. It promises only to a candidate that has
+// caught up with it.
+const Observation* unpromotable_ahead(const DecisionContext& context, const Progress& own) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const Observation* ahead = &local;
+    for (const auto& node : view.nodes) {
+        const bool same_history = node.timeline == local.timeline && term_of(node) == own.term;
+        const bool is_unpromotable = accepts_as(Role::standby, node) && policy.find(node.node)->nofailover;
+        if (is_unpromotable && same_history && position(node) > position(*ahead)) ahead = &node;
+    }
+    return ahead == &local ? nullptr : ahead;
+}
+
+// Returns true if the candidate turns to such a standby first.
+bool catch_up_before_asking(DecisionContext& context, const Progress& own) {
+    const auto* ahead = unpromotable_ahead(context, own);
+    if (ahead == nullptr || points_at(context.local, *context.policy.find(ahead->node))) return false;
+    if (waits_after_failure(context, ActionKind::follow)) return false;
+
+    context.act(ActionKind::follow, ahead->node);
+    return true;
+}
+
 // Two that ask in turn would take the promises from each other for ever: who was outbid gives the other one time.
 bool was_outbid(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
@@ -242,6 +265,7 @@ bool has_promises(DecisionContext& context, const Progress& own, bool handed) {
         context.say(Rule::primary_missed_by_few, {}, {{"missed_by", missed}, {"needed", needed}});
         return false;
     }
+    if (catch_up_before_asking(context, own)) return false;
     const auto term = term_to_ask(context, own);
     if (term != state.asked && was_outbid(context)) return false;
     if (term != state.asked) context.decision.promises = Promise{term, local.node};

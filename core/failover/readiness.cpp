@@ -9,7 +9,8 @@ namespace pgcm::failover {
 namespace {
 
 constexpr std::array host_alerts{AlertCode::state_unwritable, AlertCode::guard_missing,  AlertCode::disk_full,
-                                 AlertCode::binary_replaced,  AlertCode::wal_unarchived, AlertCode::wal_diverged};
+                                 AlertCode::binary_replaced,  AlertCode::wal_unarchived, AlertCode::wal_diverged,
+                                 AlertCode::pooler_failed};
 
 std::string status_item(AlertCode code) {
     return " alert=" + std::string(name_of(code));
@@ -52,6 +53,18 @@ Facts hba_difference(const Observation& standby, const Observation& primary) {
     return {};
 }
 
+Alert planned_operation_alert(const PlannedSummary& planned) {
+    Facts facts{{"title", planned.title}, {"by", planned.by}};
+    if (planned.not_before && planned.step.empty()) {
+        facts.push_back({"state", std::string{"scheduled"}});
+        facts.push_back({"not_before", format_time(*planned.not_before)});
+    } else {
+        facts.push_back({"state", std::string{"in progress"}});
+        facts.push_back({"step", planned.step});
+    }
+    return {AlertCode::operation_planned, Severity::notice, std::nullopt, std::move(facts)};
+}
+
 }  // namespace
 
 Alerts assess_readiness(const View& view, const Policy& policy) {
@@ -62,10 +75,13 @@ Alerts assess_readiness(const View& view, const Policy& policy) {
             alerts.push_back({AlertCode::agent_status_hidden, Severity::warning, node->node, {}});
         if (node->sessions && !agent_is_connected(*node, view) && expects_agents(view, policy))
             alerts.push_back({AlertCode::agent_missing, Severity::warning, node->node, {}});
+        if (const auto* member = policy.find(node->node); member != nullptr && !member->maintenance.empty())
+            alerts.push_back({AlertCode::maintenance, Severity::notice, node->node, {{"why", member->maintenance}}});
     }
 
     const auto serving = primaries(view, cluster_system(view));
     if (serving.size() != 1) return alerts;
+    if (const auto& planned = serving.front()->planned) alerts.push_back(planned_operation_alert(*planned));
     for (const auto& member : policy.nodes) {
         const auto* node = view.find(member.name);
         if (node == nullptr || member.nofailover) continue;

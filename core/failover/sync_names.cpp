@@ -117,6 +117,19 @@ std::int64_t outdone_by_it(const Observation& node, const View& view, const Stat
     });
 }
 
+// Commits wait for a node in maintenance only as a last resort. Elections still count it as a synchronous standby, so
+// it can enter and leave the names at any time.
+Policy without_maintenance(Policy policy, const Observation& primary, const View& view) {
+    const auto others = names_of(primary.node, policy, [&](const NodeName& name) {
+        const auto* seen = view.find(name);
+        return policy.find(name)->maintenance.empty() && seen != nullptr && can_be_synchronous(*seen, primary, policy);
+    });
+    const bool others_suffice = std::ssize(others) >= policy.synchronous_standbys();
+    for (auto& node : policy.nodes)
+        if (!node.maintenance.empty() && (others_suffice || !policy.sync_strict)) node.synchronous = false;
+    return policy;
+}
+
 }  // namespace
 
 bool may_be_waited_for(const NodeName& standby, const NodeName& primary, const Policy& policy) {
@@ -132,7 +145,8 @@ std::optional<std::string> sync_names_when_primary(const NodeName& standby, cons
     return wanted_names(names_of(standby, policy, anyone), policy);
 }
 
-SyncNames sync_names(const Observation& primary, const View& view, const State& state, const Policy& policy) {
+SyncNames sync_names(const Observation& primary, const View& view, const State& state, const Policy& configured) {
+    const auto policy = without_maintenance(configured, primary, view);
     const auto current = primary.synchronous_standby_names.value_or("");
     const auto keep = [&](Rule rule) { return SyncNames{{}, {rule, primary.node, {{"names", current}}}, {}}; };
     if (policy.sync_mode == SyncMode::off) return keep(Rule::sync_right);

@@ -52,6 +52,9 @@ enum class AlertCode {
     binary_replaced,
     wal_unarchived,
     wal_diverged,
+    maintenance,
+    operation_planned,
+    pooler_failed,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

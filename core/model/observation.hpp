@@ -152,7 +152,8 @@ struct Observation {
     // pg_stat_activity.query is disabled or too short here, so `rules` may lack agents that run.
     bool hides_agent_status = false;
     std::optional<std::vector<HbaDigest>> hba_rules;
-    std::vector<std::string> idle_slots;  // standby: physical slots without a consumer
+    std::vector<std::string> idle_slots;    // standby: physical slots without a consumer
+    std::optional<PlannedSummary> planned;  // as its catalog has it
 
     bool operator==(const Observation&) const = default;
 };

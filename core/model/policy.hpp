@@ -25,6 +25,7 @@ struct NodePolicy {
     bool votes = true;
     std::optional<NodeName> follows{};  // a copy: the node that it streams from, while that is there
     milliseconds delay{0};              // a copy: how long after the primary it replays
+    std::string maintenance{};          // who paused the node, and why; empty: it is not in maintenance
     bool operator==(const NodePolicy&) const = default;
 };
 

@@ -38,4 +38,14 @@ struct RebuildRequest {
     bool operator==(const RebuildRequest&) const = default;
 };
 
+// The planned operation that the agents carry out, or will. commands/planned/record.hpp has all its steps.
+struct PlannedSummary {
+    std::string id;
+    std::string title;  // "rolling restart"
+    std::string by;
+    std::optional<WallTime> not_before;
+    std::string step;  // the name of the step that runs; empty: none has begun
+    bool operator==(const PlannedSummary&) const = default;
+};
+
 }  // namespace pgcm

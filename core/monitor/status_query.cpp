@@ -188,6 +188,7 @@ void read_kept(const json& row, const ServerSettings& settings, Observation& nod
     node.pause = postgres::parse_pause(kept(row, postgres::pause_setting));
     node.switchover = postgres::parse_switchover(kept(row, postgres::switchover_setting));
     node.rebuild = postgres::parse_rebuild(kept(row, postgres::rebuild_setting));
+    node.planned = postgres::parse_planned(kept(row, postgres::operation_setting));
     std::set<std::string> names;
     node.rules.clear();
     for (const auto& session : rows(row, "sessions")) {
@@ -399,7 +400,7 @@ bool shows_news(const Observation& before, const Observation& after) {
            status(before) != status(after) || streams(before) != streams(after) || votes(before) != votes(after) ||
            before.mark != after.mark || before.pause != after.pause || before.switchover != after.switchover ||
            before.rebuild != after.rebuild || before.failover_slots != after.failover_slots ||
-           before.sessions != after.sessions;
+           before.sessions != after.sessions || before.planned != after.planned;
 }
 
 }  // namespace pgcm::monitor

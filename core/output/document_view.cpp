@@ -71,6 +71,14 @@ static void fields(JsonFields& f, Vote& vote) {
     f.text("session", vote.session);
 }
 
+static void fields(JsonFields& f, PlannedSummary& planned) {
+    f.required("id", planned.id);
+    f.required("title", planned.title);
+    f.required("by", planned.by);
+    f.optional("not_before", planned.not_before);
+    f.text("step", planned.step);
+}
+
 static void fields(JsonFields& f, Observation& node) {
     f.required("node", node.node);
     f.required("host", node.host);
@@ -125,6 +133,7 @@ static void fields(JsonFields& f, Observation& node) {
     f.rare("hides_agent_status", node.hides_agent_status);
     f.rare("hba_rules", node.hba_rules);
     f.rare("idle_slots", node.idle_slots);
+    f.rare("planned", node.planned);
 }
 
 void fields(JsonFields& f, LocalHost& host) {
@@ -179,6 +188,7 @@ static void fields(JsonFields& f, NodePolicy& node) {
     f.rare("votes", node.votes, true);
     f.rare("follows", node.follows);
     if (f.reads() || node.delay > 0ms) f.period("delay_ms", node.delay, false);
+    f.rare("maintenance", node.maintenance);
 }
 
 void fields(JsonFields& f, Policy& policy) {

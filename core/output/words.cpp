@@ -341,6 +341,12 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::wal_diverged,
      "{node|a node} was a second primary, and the WAL of its discarded commits was saved[ in {path}]; inspect it with "
      "pg_waldump, then delete its directory, which `pgcm history` names there"},
+    {AlertCode::maintenance, "{node|a node} is in maintenance[ ({why})]; `pgcm resume NODE` ends that"},
+    {AlertCode::operation_planned,
+     "{title|an operation}[, requested by {by},] is {state|planned}[ for {not_before}][, at step {step}]; `pgcm "
+     "operation` shows or cancels it"},
+    {AlertCode::pooler_failed,
+     "the agent of {node|a node} cannot control a pooler[: {message}]; run `pgcm pooler list` there"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({

@@ -116,6 +116,32 @@ std::optional<RebuildRequest> parse_rebuild(std::string_view text) try {
     return std::nullopt;
 }
 
+std::string declined_text(const Error& error) {
+    return text_of({{"declined", error.what}, {"hint", error.hint}});
+}
+
+std::optional<Error> parse_declined(std::string_view text) try {
+    const auto document = json::parse(text);
+    return Error{ErrorCode::refused, document.at("declined"), document.at("hint")};
+} catch (const json::exception&) {
+    return std::nullopt;
+}
+
+std::optional<PlannedSummary> parse_planned(std::string_view text) try {
+    // The last operation stays in the catalog, and must not cost every probe a parse.
+    if (!text.starts_with(R"({"state":"active")")) return std::nullopt;
+
+    const auto document = json::parse(text);
+    PlannedSummary planned{document.at("id"), document.at("title"), document.at("by"), std::nullopt, {}};
+    if (const auto& time = document.at("not_before"); !time.is_null())
+        planned.not_before = parse_time(time.get<std::string>());
+    for (const auto& step : document.at("steps"))
+        if (step.at("state") != "planned") planned.step = step.at("name");
+    return planned;
+} catch (const json::exception&) {
+    return std::nullopt;
+}
+
 std::string keep_setting(std::string_view setting, std::string_view text) {
     const auto change = text.empty() ? fmt::format("RESET {}", setting)
                                      : fmt::format("SET {} = {}", setting, Session::quote_literal(text));

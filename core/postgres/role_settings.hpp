@@ -11,6 +11,7 @@ inline constexpr std::string_view mark_setting = "pgcm.promotion";
 inline constexpr std::string_view pause_setting = "pgcm.pause";
 inline constexpr std::string_view switchover_setting = "pgcm.switchover";
 inline constexpr std::string_view rebuild_setting = "pgcm.rebuild";
+inline constexpr std::string_view operation_setting = "pgcm.operation";
 // The edition, a blank, and the sections [[node]] and [[witness]] as TOML.
 inline constexpr std::string_view members_setting = "pgcm.members";
 
@@ -24,6 +25,11 @@ std::optional<PromotionMark> parse_mark(std::string_view text);
 std::optional<Pause> parse_pause(std::string_view text);
 std::optional<SwitchoverRequest> parse_switchover(std::string_view text);
 std::optional<RebuildRequest> parse_rebuild(std::string_view text);
+// What an agent leaves in the place of a request for a restart that it declines. It is no request to any release.
+std::string declined_text(const Error& error);
+std::optional<Error> parse_declined(std::string_view text);
+// Nothing for an operation that has ended.
+std::optional<PlannedSummary> parse_planned(std::string_view text);
 
 // For a session of pgcm's role, on the primary. An empty text removes the setting. The statement waits for no standby,
 // which may not be there, and wakes the agents that listen; what these then believe is the setting.

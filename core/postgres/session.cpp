@@ -155,6 +155,8 @@ asio::awaitable<Answer<std::vector<Table>>> Session::run(std::string sql) {
         const auto status = PQresultStatus(result);
         if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || status == PGRES_EMPTY_QUERY) {
             tables.push_back(to_table(result));
+            for (int column = 0; is_console_ && column < PQnfields(result); ++column)
+                tables.back().columns.emplace_back(PQfname(result, column));
         } else if (!refused) {
             refused = refused_statement(result);
         }

@@ -16,6 +16,7 @@ namespace asio = boost::asio;
 // A result set; empty cells are SQL NULL.
 struct Table {
     std::vector<std::vector<std::optional<std::string>>> rows;
+    std::vector<std::string> columns{};  // their names; only from a pooler's console, whose versions order them freely
     // The first row's cell in the first column; empty when there is none.
     std::optional<std::string> single() const;
 };
@@ -42,6 +43,9 @@ class Session {
     // with its next statement, or be another client's.
     // With Delay::waits a login that the server has not answered yet goes on in the next call for the same conninfo.
     asio::awaitable<Answer<void>> connect(Conninfo conninfo, milliseconds timeout, Delay delay = Delay::closes);
+
+    // Opens a connection to the admin console of a pooler, which takes no SQL.
+    asio::awaitable<Answer<void>> connect_to_console(Conninfo conninfo, milliseconds timeout);
 
     // Runs one or more statements by the simple protocol (works in replication sessions too) and returns one Table a
     // statement. A failure that the server reports leaves the session open; any other closes it, but for a late answer
@@ -101,6 +105,7 @@ class Session {
     int handshake_ = 0;                   // libpq's PostgresPollingStatusType of that login
     int delays_ = 0;                      // in a row
     std::string planned_;                 // the statement that the server has under our name
+    bool is_console_ = false;
 };
 
 // {"libpq 15.8", "OpenSSL 3.0.17"}, as they are loaded.

@@ -138,6 +138,13 @@ asio::awaitable<Answer<void>> Session::connect(Conninfo conninfo, milliseconds t
     co_return done;
 }
 
+asio::awaitable<Answer<void>> Session::connect_to_console(Conninfo conninfo, milliseconds timeout) {
+    is_console_ = true;
+    auto done = co_await try_addresses(std::move(conninfo), timeout);
+    if (!done) close();
+    co_return done;
+}
+
 asio::awaitable<Answer<void>> Session::try_addresses(Conninfo conninfo, milliseconds timeout) {
     const TimeBudget budget{timeout};
     add_defaults(conninfo, timeout);

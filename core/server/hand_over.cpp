@@ -87,6 +87,10 @@ class HandOver {
         co_await wait_for_cascade(target_, request_.cascading, request_.patience / 20);
         const auto consumers = co_await other_wal_consumers(local_, target_, request_.to);
         if (has_switched_segment_) co_await wait_for_new_segment(local_, target_, request_.patience / 10);
+        if (request_.pause_clients) {
+            const auto paused = co_await request_.pause_clients();
+            if (!paused) co_return fail(paused.error());
+        }
         // The request may be given up until here, and not be begun too late.
         if (request_.allowed && !request_.allowed())
             co_return fail(ErrorCode::refused, "the switchover request or the lease has expired");

@@ -64,6 +64,8 @@ struct HandOverRequest {
     std::vector<std::string> peer_slots{};  // those of other nodes: dropped here when idle, once this is a standby
     // Standbys whose agents point them at the target. The server is stopped when they have, or after a short wait.
     std::vector<NodeName> cascading{};
+    // Called just before the stop: makes the poolers hold their clients. An error ends the switchover. May be empty.
+    std::function<asio::awaitable<Result<void>>()> pause_clients{};
 };
 // The old primary's part of a switchover: stops the local server, sees that the target has all of its WAL, permits the
 // target's promotion, waits until the target is primary, and makes the local server its standby. After an error the
