@@ -50,6 +50,7 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
     if (!options_.acts) return;
     local_node_.emplace(config_, around_.clock, options_.dry_run, around_.progress);
     action_executor_ = local_node_->action_executor(observer_.resolver());
+    action_executor_->poolers = &poolers_;
     if (failover_.lease() != nullptr) {
         lease_executor_ =
             std::make_unique<LeaseExecutor>(io, config_, around_, options_.dry_run, observer_.resolver(), failover_,
@@ -137,6 +138,7 @@ failover::Output Agent::step(failover::Learned learned) {
         output.begin.reset();
     }
     if (output.turn) publish(*output.turn);
+    if (output.turn) poolers_.observe(output.turn->view);
     if (output.state) write_state(*output.state);
     if (options_.for_real()) {
         const auto limit = config_.policy.suspect_after;
@@ -158,7 +160,7 @@ void Agent::publish(const failover::Turn& turn) {
     TurnResult result{turn.view, alerts_to_report(turn.view), Verdict::no_primary, turn.decision};
     result.verdict = failover::verdict(result.view, result.alerts);
     auto snapshot = seen(result, failover_.state(), config_.policy, around_.turns);
-    snapshot.reads = !config_.local || config_.find(*config_.local)->reads;
+    snapshot.reads = !config_.local || config_.find(*config_.local)->takes_readers();
     around_.publisher.publish(std::move(snapshot));
     tell_alive();
     if (auto key = change_key(result); key != told_) {
@@ -170,6 +172,16 @@ void Agent::publish(const failover::Turn& turn) {
         initial_lease_ = failover::initial_lease(turn.view, turn.state, config_.policy).value_or(initial_lease_);
     tell_outage(turn.view);
     look_for_members(turn.view);
+    start_planned_operation(turn.view);
+}
+
+// The primary's agent runs the worker, so the operation continues after a switchover or a failover.
+void Agent::start_planned_operation(const View& view) {
+    const auto* local = view.local_node();
+    if (around_.workers == nullptr || !accepts_as(Role::primary, *local) || !local->planned) return;
+
+    const bool is_due = view.taken_at >= local->planned->not_before.value_or(WallTime{});
+    if (is_due && !has_session(*local, std::string{worker_session})) around_.workers->start_operation();
 }
 
 // Asked again after a while, where it brought nothing.
@@ -299,6 +311,7 @@ asio::awaitable<void> Agent::watch() {
     if (action_executor_) asio::co_spawn(io_, keep_host_current(), rethrow);
     if (options_.for_real() && config_.server.managed) hba_updater_.start();
     if (options_.for_real()) check_for_proposed_witness();
+    if (options_.for_real() || options_.tends_poolers) poolers_.start();
     tell_ready();
     while (!stopping_) {
         tick_.expires_after(scans_.until_next(around_.clock.now()));
@@ -349,6 +362,7 @@ void Agent::stop() {
     if (lease_executor_) lease_executor_->stop();
     if (hooks_) hooks_->stop();
     hba_updater_.stop();
+    poolers_.stop();
     observer_.prober().stop();
     abandon_.emit(asio::cancellation_type::terminal);
     tick_.cancel();

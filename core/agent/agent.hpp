@@ -22,6 +22,7 @@ struct RunOptions {
     bool dry_run = false;  // decides and reports the same, does nothing; no other agent may count on this one
     bool tells = false;    // NDJSON on standard output
     int verbosity = 0;
+    bool tends_poolers = false;  // even though it does not act
     // For SIGHUP, and for a new list of members; a host without a node keeps none on disk, and is told its last one.
     std::function<Result<config::Config>(const std::optional<config::Members>& told)> reread;
     // Changes something: runs hooks, writes the state directory.
@@ -58,6 +59,7 @@ class Agent {
     void note(std::string action, EventState state, std::string text, milliseconds took = 0ms, std::string step = {});
     void tell_changes(const TurnResult& result);
     void tell_outage(const View& view);
+    void start_planned_operation(const View& view);
     void look_for_members(const View& view);
     asio::awaitable<void> read_members(NodeName from);
     void keep_members(const config::Members& members);
@@ -101,7 +103,9 @@ class Agent {
     std::optional<FileLock> operation_lock_;
     JournalWriter journal_writer_;
     std::unique_ptr<Hooks> hooks_;  // null where none are run
-    HbaUpdater hba_updater_{io_.get_executor(), config_, observer_.resolver(), around_.clock, around_.log};
+    HbaUpdater hba_updater_{io_.get_executor(), config_,     observer_.resolver(),
+                            around_.clock,      around_.log, around_.workers};
+    PoolerKeeper poolers_{io_.get_executor(), config_, around_.clock, around_.log};
 
     failover::Failover failover_;
     std::optional<View> last_view_;

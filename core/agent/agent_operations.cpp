@@ -67,6 +67,7 @@ void Agent::begin_work(asio::awaitable<void> work, std::optional<Action> action)
     abandoned_ = false;
     const auto over = [this, action = std::move(action)](const std::exception_ptr& bug) {
         at_work_ = false;
+        poolers_.resume_with_next_primary();
         if (operation_lock_) operation_lock_->unlock();  // what was abandoned did not come so far
         if (bug && !stopping_ && !abandoned_) std::rethrow_exception(bug);
         const Error interrupted{ErrorCode::interrupted, "interrupted by a fence", {}};

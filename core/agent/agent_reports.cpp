@@ -133,6 +133,8 @@ Alerts Agent::own_alerts() const {
         alerts.push_back(*disk);
     if (failover_.state().memory_lost) add(AlertCode::state_unreadable, Severity::warning);
     if (around_.guard != nullptr && !around_.guard->alive()) add(AlertCode::guard_missing, Severity::critical);
+    if (const auto problem = poolers_.problem())
+        add(AlertCode::pooler_failed, Severity::warning, {{"message", *problem}});
     if (const auto& veto = failover_.state().vetoed)
         add(AlertCode::hook_vetoed, Severity::warning, {{"message", *veto}});
     if (hooks_ && hooks_->failure()) {

@@ -38,12 +38,12 @@ Result<bool> rewrite_hba_file(const HbaBlock& block) {
 }  // namespace
 
 HbaUpdater::HbaUpdater(const asio::any_io_executor& executor, const config::Config& config,
-                       postgres::Resolver& resolver, const Clock& clock, Log& log)
+                       postgres::Resolver& resolver, const Clock& clock, Log& log, WorkerLauncher* workers)
     : config_(config),
       clock_(clock),
       log_(log),
       session_(executor, resolver),
-      admin_(executor, config, resolver, session_, clock, log),
+      admin_(executor, config, resolver, session_, clock, log, workers),
       timer_(executor),
       started_at_(clock.now()) {}
 

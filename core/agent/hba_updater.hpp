@@ -15,7 +15,7 @@ class HbaUpdater {
   public:
     // The references outlive it.
     HbaUpdater(const boost::asio::any_io_executor& executor, const config::Config& config, postgres::Resolver& resolver,
-               const Clock& clock, Log& log);
+               const Clock& clock, Log& log, WorkerLauncher* workers);
 
     void start();  // needs a local node
     void stop();

@@ -6,6 +6,7 @@
 #include "agent/log.hpp"
 #include "agent/state_store.hpp"
 #include "agent/voter_sessions.hpp"
+#include "agent/workers.hpp"
 #include "config/members.hpp"
 #include "failover/failover.hpp"
 #include "http/published.hpp"
@@ -29,6 +30,7 @@ struct AgentContext {
     std::function<void(const config::Members&)> take_members = {};
     Guard* guard = nullptr;                // of the local server; null where no lease is used
     failover::LeaseRecord inherited = {};  // what the last agent of this node left in the lease file
+    WorkerLauncher* workers = nullptr;     // null where no planned operation is carried out
 };
 
 class LeaseExecutor {

@@ -253,6 +253,7 @@ class LocalExecutor final : public ActionExecutor {
                                         local_node_.own_slot(),
                                         local_node_.peer_slots(false),
                                         lease.cascading ? lease.cascading(view) : std::vector<NodeName>{}};
+        if (poolers != nullptr) request.pause_clients = [this] { return poolers->pause(); };
         co_return told(co_await server::hand_over(site, std::move(request)));
     }
 
@@ -272,8 +273,12 @@ class LocalExecutor final : public ActionExecutor {
         if (serving.size() != 1) co_return fail(ErrorCode::refused, "there is not exactly one primary");
         server::ServerConnection primary{co_await asio::this_coro::executor, resolver_, reach(serving.front()->node),
                                          serving.front()->node.str(), site.command_timeout};
-        const auto kept = co_await server::keep_role_setting(primary, postgres::rebuild_setting, "");
+        Result<void> paused;
+        if (poolers != nullptr && serving.front()->node == site.node) paused = co_await poolers->pause();
+        std::string answer = paused ? "" : postgres::declined_text(paused.error());
+        const auto kept = co_await server::keep_role_setting(primary, postgres::rebuild_setting, std::move(answer));
         if (!kept) co_return fail(kept.error());
+        if (!paused) co_return "declined: " + paused.error().what;
         primary.session().close();
         server::ServerConnection local{co_await asio::this_coro::executor, site};
         auto waiting = co_await server::waiting_settings(local);

@@ -1,6 +1,7 @@
 #pragma once
 // The local node, made from the configuration, and what carries out decisions on it: for the agent and for commands.
 
+#include "agent/pooler/keeper.hpp"
 #include "agent/replay_unblocker.hpp"
 #include "agent/warm_connection.hpp"
 #include "config/config.hpp"
@@ -32,6 +33,7 @@ class ActionExecutor {
     virtual asio::awaitable<Result<std::string>> finish(View view) = 0;
 
     LeaseCalls lease;
+    PoolerKeeper* poolers = nullptr;  // null outside of an agent
 };
 
 // Tells one promotion from another: a random UUID.

@@ -37,6 +37,7 @@ class Runner {
     Result<int> run() {
         State remembered;
         if (options_.acts) {
+            if (options_.for_real()) workers_.check_markers();
             if (auto ready = options_.dry_run ? Result<void>{} : claim_node(); !ready) return fail(ready.error());
             auto [state, problem] = load_state(config_.state_dir, boot_);
             if (!problem.empty()) log_.say(Level::warning, "state", problem);
@@ -55,11 +56,13 @@ class Runner {
         note(options_.dry_run ? "begins in dry-run mode" : "begins");
         int code = 0;
         do {
+            if (auto done = observe_during_upgrade(remembered); !done) return fail(done.error());
+            if (ending_) break;
             reload_ = false;
             for (const auto& key : config_.sources.overridden)
                 log_.say(Level::warning, "configuration", key.key + ": " + key.what, {{"hint", key.hint}});
             if (auto ready = settle_guard(); !ready) log_.say(Level::error, "guard", ready.error().what);
-            code = run_agent(remembered);
+            code = run_agent(config_, options_, remembered);
             if (auto done = follow_recovery(remembered); !done) return fail(done.error());
             if (!reload_ || ending_ || options_.once) continue;
             if (const auto served = serve(http); !served)
@@ -110,7 +113,10 @@ class Runner {
 
     Result<void> claim_node() {
         if (auto ready = prepare_state_dir(config_.state_dir); !ready) return ready;
-        auto lock = FileLock::take(config_.state_dir + "/watch.lock", options_.once ? "watch --once" : "watch");
+        const auto path = config_.state_dir + "/watch.lock";
+        if (workers_.is_agent_held() && options_.once) return fail(ErrorCode::busy, "an upgrade is in progress");
+        auto lock = workers_.is_agent_held() ? FileLock::open(path)
+                                             : FileLock::take(path, options_.once ? "watch --once" : "watch");
         if (!lock) return fail(lock.error());
         watch_lock_ = std::move(*lock);
         if (auto claimed = claim_data_directory(config_.server.data_dir); !claimed) return claimed;
@@ -168,8 +174,8 @@ class Runner {
     }
 
     // From one configuration to the next.
-    int run_agent(State& remembered) {
-        const auto policy = config_.policy;
+    int run_agent(const config::Config& config, const RunOptions& options, State& remembered) {
+        const auto policy = config.policy;
         asio::io_context io{1};
         AgentContext around{clock_, log_, publisher_, disk_, turns_, boot_};
         around.guard = guard_ ? &*guard_ : nullptr;
@@ -178,8 +184,11 @@ class Runner {
         if (options_.tells)
             around.tell = [this](const std::string& line) { output_.submit([line] { write_output(line + "\n"); }); };
         Agent* running = nullptr;
-        around.take_members = [this, &running](const config::Members& members) { take_members(members, *running); };
-        Agent agent(io, config_, std::move(around), options_, remembered);
+        const bool is_held = options.acts != options_.acts;
+        if (!is_held)
+            around.take_members = [this, &running](const config::Members& members) { take_members(members, *running); };
+        if (options.for_real() && !options.once) around.workers = &workers_;
+        Agent agent(io, config, std::move(around), options, remembered);
         running = &agent;
         int code = 0;
         SocketWatch signals(io.get_executor());
@@ -191,7 +200,12 @@ class Runner {
         };
         asio::co_spawn(io, await_signals(signals, agent), asio::detached);
         asio::steady_timer recovery_poll(io);
-        if (options_.for_real()) asio::co_spawn(io, await_recovery(recovery_poll, agent, ended), asio::detached);
+        if (options.for_real()) asio::co_spawn(io, await_recovery(recovery_poll, agent, ended), asio::detached);
+        if (options_.for_real() && !options_.once)
+            workers_.supervise(io.get_executor(), is_held, [this, &agent, is_held] {
+                reload_ = true;
+                is_held ? agent.stop() : agent.stop_when_idle();
+            });
         if (options_.once)
             asio::co_spawn(io, agent.once(), [&](const std::exception_ptr& bug, bool well) {
                 code = well ? 0 : 1;
@@ -201,6 +215,7 @@ class Runner {
             asio::co_spawn(io, agent.watch(), finish);
         while (!ended) io.run_one();
         recovery_poll.cancel();
+        workers_.end_supervision();
         signals.close();  // what comes now is for the next agent
         if (ending_) signals_.let_end();
         io.run_for(longest_shutdown);
@@ -240,6 +255,37 @@ class Runner {
                  edition);
         ending_ = removed_ = true;
         agent.stop();
+    }
+
+    // PROTOCOL.md, "Major upgrades". The worker runs the server, so there is no lease and no guard. Health checks and
+    // poolers follow the only primary.
+    Result<void> observe_during_upgrade(State& remembered) {
+        if (!workers_.is_agent_held()) return {};
+        log_.say(Level::warning, "upgrade", "the agent only observes until the upgrade releases it: no failover");
+        if (const auto written = on_disk_thread([] { return true; }); written.valid())
+            written.wait_for(longest_shutdown);
+        if (auto dropped = drop_guard(); !dropped) return dropped;
+        watch_lock_.unlock();
+
+        auto options = options_;
+        options.acts = false;
+        options.tends_poolers = true;
+        while (!ending_ && (workers_.is_agent_held() || !watch_lock_.try_lock("watch"))) {
+            auto config = config_;
+            config.policy.quorum = Quorum::any;
+            State nothing;
+            run_agent(config, options, nothing);
+        }
+        if (ending_) return {};
+
+        auto fresh = options_.reread(std::nullopt);
+        if (!fresh) return fail(fresh.error());
+        config_ = std::move(*fresh);
+        data_directory_locks_.clear();
+        remembered = load_state(config_.state_dir, boot_).state;
+        inherited_ = {};
+        log_.say(Level::info, "upgrade", "the agent acts again", {{"data_dir", config_.server.data_dir}});
+        return claim_data_directory(config_.server.data_dir);
     }
 
     // --- recovery from a lost majority (agent/recovery.hpp)
@@ -362,6 +408,7 @@ class Runner {
     JournalWriter journal_writer_{disk_, clock_, options_.dry_run ? "" : config_.state_dir};
     ProgressFile progress_{disk_, clock_, config_.state_dir};
     DiskWriter output_;
+    WorkerLauncher workers_{config_, disk_, clock_, log_};
     FileLock watch_lock_;
     std::vector<FileLock> data_directory_locks_;
     std::optional<Guard> guard_;

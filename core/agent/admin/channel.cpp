@@ -55,7 +55,8 @@ asio::awaitable<Result<void>> AdminChannel::open(postgres::Conninfo conninfo, st
         co_await server::pause_for(200ms);
     }
     close();
-    co_return fail(ErrorCode::busy, "another pgcm settings or pgcm hba is in progress", "retry when it has finished");
+    co_return fail(ErrorCode::busy, "another pgcm settings, hba or upgrade is in progress",
+                   "retry when it has finished");
 }
 
 std::optional<std::string> AdminChannel::receive() {

@@ -30,12 +30,14 @@ SELECT unnest(ARRAY[current_setting('data_directory'), current_setting('log_dire
 }  // namespace
 
 AdminService::AdminService(const asio::any_io_executor& executor, const config::Config& config,
-                           postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, Log& log)
+                           postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, Log& log,
+                           WorkerLauncher* workers)
     : config_(config),
       resolver_(resolver),
       session_(session),
       clock_(clock),
       log_(log),
+      workers_(workers),
       channel_(executor, resolver, admin_session_timeout),
       superuser_(executor, config, resolver),
       hba_(config, superuser_, session) {}
@@ -148,6 +150,7 @@ asio::awaitable<Result<std::string>> AdminService::execute(Fields request) {
     request.erase(request.begin());
     if (operation == "query") co_return co_await first_row(request[0]);
     if (operation == "test_logins") co_return co_await test_logins(request);
+    if (operation == "upgrade" && workers_ != nullptr) co_return co_await workers_->run_upgrade_order(request[0]);
 
     Result<void> done;
     if (operation == "hello")

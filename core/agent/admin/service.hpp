@@ -1,10 +1,11 @@
 #pragma once
-// The agent's part of `pgcm settings` and `pgcm hba`: does for a command with the admin key what pgcm's role must not
-// be able to do, and applies the changes that this node missed.
+// The agent's part of `pgcm settings`, `hba` and `upgrade`: does for a command with the admin key what pgcm's role must
+// not be able to do, and applies the changes that this node missed.
 #include "agent/admin/channel.hpp"
 #include "agent/admin/local_hba.hpp"
 #include "agent/child_call.hpp"
 #include "agent/log.hpp"
+#include "agent/workers.hpp"
 
 namespace pgcm::agent {
 
@@ -15,7 +16,8 @@ class AdminService {
 
     // `session` is the caller's, in the database pgcm of the local server. The references outlive it.
     AdminService(const boost::asio::any_io_executor& executor, const config::Config& config,
-                 postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, Log& log);
+                 postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, Log& log,
+                 WorkerLauncher* workers);
 
     // Restores pg_hba.conf if the previous agent ended during a change. Needs no running server.
     Task<void> recover();
@@ -52,6 +54,7 @@ class AdminService {
     postgres::Session& session_;
     const Clock& clock_;
     Log& log_;
+    WorkerLauncher* workers_;  // may be null
     AdminChannel channel_;
     LocalSuperuser superuser_;
     LocalHba hba_;

@@ -1,0 +1,87 @@
+#include "agent/pooler/files.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
+#include <cctype>
+
+namespace pgcm::agent {
+namespace {
+
+constexpr std::string_view pooler_settings = R"(; Written by `pgcm config pgbouncer`, for you to edit.
+; The files of `pgcm config pgbouncer --output` belong beside it.
+
+; These apply from a start of PgBouncer until an agent loads the primary's file. pgcm needs the last one.
+[databases]
+{2}
+[pgbouncer]
+listen_addr = *
+listen_port = 6432
+unix_socket_dir = /var/run/postgresql
+pool_mode = transaction
+max_client_conn = 1000
+auth_type = scram-sha-256
+; With the SCRAM verifiers of {1} and of your application's roles.
+auth_file = {0}/userlist.txt
+admin_users = {1}
+; With the defaults, clients are refused for 15 s after a failover.
+server_login_retry = 0.2
+server_connect_timeout = 3
+)";
+
+constexpr std::string_view route_settings =
+    R"(; Written by `pgcm config pgbouncer`. The agents load this file while that node is the primary.
+%include {}/pgbouncer.ini
+
+[databases]
+{})";
+
+std::string database_entry(std::string_view name, const Address& address) {
+    return fmt::format("{} = host={} port={}\n", name, address.host, address.port);
+}
+
+std::string route_entries(const Address& address, const std::vector<std::string>& databases) {
+    std::string text = databases.empty() ? database_entry("*", address) : "";
+    for (const auto& name : databases)
+        text += database_entry('"' + boost::replace_all_copy(name, "\"", "\"\"") + '"', address);
+    return text + database_entry(route_database, address);
+}
+
+}  // namespace
+
+Address client_address(const config::Node& node) {
+    return node.conninfo.addresses().front();
+}
+
+std::string route_file_name(const Address& address) {
+    auto host = address.host;
+    std::ranges::replace_if(
+        host, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '-'; }, '_');
+    return fmt::format("pgcm-{}-{}.ini", host, address.port);
+}
+
+std::string pooler_main_file(const config::Node& initial, const PoolerLayout& layout) {
+    auto text = fmt::format(pooler_settings, layout.directory, initial.conninfo.get("user").value_or("pgcm"),
+                            route_entries(client_address(initial), layout.databases));
+    if (const auto mode = initial.conninfo.get("sslmode")) text += "server_tls_sslmode = " + *mode + "\n";
+    return text;
+}
+
+std::map<std::string, std::string> pooler_route_files(const config::Config& config, const PoolerLayout& layout) {
+    std::vector<Address> addresses;
+    std::string node_entries;
+    for (const auto& node : config.nodes) {
+        if (node.is_copy()) continue;
+        addresses.push_back(client_address(node));
+        node_entries += database_entry(fmt::format("{}{}", node_database_prefix, addresses.size()), addresses.back());
+    }
+
+    std::map<std::string, std::string> files;
+    for (const auto& address : addresses)
+        files[route_file_name(address)] =
+            fmt::format(route_settings, layout.directory, route_entries(address, layout.databases) + node_entries);
+    return files;
+}
+
+}  // namespace pgcm::agent
