@@ -21,6 +21,7 @@ config::Config only_survivors(config::Config config, const failover::RecoveryPla
     std::erase_if(config.nodes, [&](const config::Node& node) { return is_lost(node.name.str()); });
 
     for (auto& node : config.nodes) {
+        if (node.name == config.local) node.maintenance.clear();
         if (node.name == config.local && (node.is_copy() || node.nofailover)) {
             changes.push_back(node.name.str() + " gets a vote, and loses nofailover, follows and delay");
             node.votes = true;

@@ -46,10 +46,21 @@ asio::awaitable<Result<void>> wait_for_other_request(server::ServerConnection& p
         std::string sql = postgres::read_setting(postgres::rebuild_setting);
         const auto request = co_await primary.get("read the pending request on", std::move(sql));
         if (!request) co_return fail(request.error());
-        if (request->rows.empty()) co_return Result<void>{};
+        if (!postgres::parse_rebuild(request->single().value_or(""))) co_return Result<void>{};
         co_await server::pause_for(restart_poll_interval);
     }
     co_return fail(ErrorCode::busy, "another rebuild or restart is in progress", "retry when it has finished");
+}
+
+// The primary's agent declines its own restart if the poolers cannot be paused.
+asio::awaitable<Result<void>> check_not_declined(server::ServerConnection& primary) {
+    std::string sql = postgres::read_setting(postgres::rebuild_setting);
+    const auto answer = co_await primary.ask(std::move(sql));
+    const auto declined = postgres::parse_declined(answer ? answer->single().value_or("") : "");
+    if (!declined) co_return Result<void>{};
+
+    (void)co_await server::keep_role_setting(primary, postgres::rebuild_setting, "");
+    co_return fail(*declined);
 }
 
 std::ptrdiff_t streaming_standbys(const View& view) {
@@ -120,6 +131,8 @@ asio::awaitable<Result<void>> restart_server(const config::Config& config, postg
                                        node.str(), *reverted),
                            hint);
         }
+        if (now && node == primary) ready = co_await check_not_declined(target);
+        if (!ready) co_return ready;
         target.session().close();
     }
     (void)co_await server::keep_role_setting(requests, postgres::rebuild_setting, "");

@@ -9,6 +9,8 @@
 #include "agent/admin/key.hpp"
 #include "commands/deferred_settings.hpp"
 #include "commands/node_settings.hpp"
+#include "commands/planned/follow.hpp"
+#include "commands/planned/plans.hpp"
 #include "commands/restart.hpp"
 #include "monitor/observer.hpp"
 
@@ -20,6 +22,9 @@ struct NodeChanges {
     NodeName node;
     std::vector<Parameter> changes;
     bool restart_requested = false;
+    bool ends_round = false;  // a round has one part for each node
+    bool is_canary = false;   // restarted before any other node has the changes
+    bool was_rolled = false;  // of the first part of a round: its rolling restart has begun
 };
 
 Result<std::vector<Parameter>> parse_changes(const std::vector<std::string>& arguments) {
@@ -49,6 +54,7 @@ class SettingsCommand {
         if (auto read = co_await compare(); !read) co_return fail(read.error());
         if (changes->empty()) co_return result_;
 
+        if (auto possible = choose_restart_method(); !possible) co_return fail(possible.error());
         if (request_.agree && !request_.dry_run)
             if (auto agreed = request_.agree(plan()); !agreed) co_return fail(agreed.error());
         if (auto ready = co_await prepare(*changes); !ready) co_return fail(ready.error());
@@ -86,6 +92,16 @@ class SettingsCommand {
         return {};
     }
 
+    // In a cluster that is not fully upgraded, this command restarts each server in place.
+    Result<void> choose_restart_method() {
+        if (!request_.restarts) return {};
+        BlockingCluster cluster{config_};
+        cluster.probe();
+        rolls_ = check_operations_supported(cluster).has_value();
+        if (!rolls_) return {};
+        return plan_rolling_restart(cluster, false).map([](const PlannedOperation&) {});
+    }
+
     Result<void> check_deferral(const std::vector<Parameter>& changes) const {
         if (request_.restarts) return fail("--restart needs all nodes");
         if (const auto key = agent::read_admin_key(config_.state_dir); !key) return fail(key.error());
@@ -115,7 +131,10 @@ class SettingsCommand {
     }
 
     asio::awaitable<Result<void>> store() {
-        const auto& primary = result_.nodes.front();
+        co_await observer_.look(false);  // a rolling restart has moved the primary
+        const auto view = observer_.view();
+        const auto serving = primaries(view, cluster_system(view));
+        const auto primary = serving.size() == 1 ? serving.front()->node : result_.nodes.front();
         const auto stored = co_await at(primary).admin().query(defer_sql_);
         if (!stored) co_return failed_to("store the changes on " + primary.str(), stored.error());
         co_return Result<void>{};
@@ -155,6 +174,7 @@ class SettingsCommand {
         std::string text = "These settings will be changed on all nodes:";
         for (const auto& change : request_.changes) text += " " + change;
         text += deferral_text();
+        if (rolls_) return text + ". If needed, a rolling restart follows, which ends with a switchover.";
         return text + (request_.restarts ? ". Servers will be restarted if needed, including the primary." : ".");
     }
 
@@ -177,6 +197,10 @@ class SettingsCommand {
             for (const auto& node : primary_last) sequence.push_back({node, others});
         if (!lowered.empty())
             for (const auto& node : result_.nodes) sequence.push_back({node, lowered});
+
+        const auto round = result_.nodes.size();
+        for (auto last = round - 1; last < sequence.size(); last += round) sequence[last].ends_round = true;
+        sequence.front().is_canary = !others.empty() && round > 1;
         return sequence;
     }
 
@@ -194,9 +218,14 @@ class SettingsCommand {
     asio::awaitable<Result<void>> apply_all(std::vector<NodeChanges>& sequence) {
         catch_signals();
         auto done = co_await validate_last(sequence);
-        for (auto& part : sequence) {
+        for (std::size_t i = 0; i < sequence.size(); ++i) {
+            auto& part = sequence[i];
             if (done && interrupted_) done = fail(ErrorCode::interrupted, "pgcm settings was interrupted");
             if (done) done = co_await apply(part);
+            if (!done || !rolls_ || !part.ends_round) continue;
+
+            sequence[i + 1 - result_.nodes.size()].was_rolled = true;
+            done = restart_pending(true);
         }
         if (done && !defer_sql_.empty())
             done =
@@ -224,8 +253,28 @@ class SettingsCommand {
                               [&] { return at(part.node).apply(change); });
             if (!done) co_return done;
         }
-        if (!request_.restarts) co_return Result<void>{};
+        if (!request_.restarts || (rolls_ && !part.is_canary)) co_return Result<void>{};
         co_return co_await restart_if_needed(part);
+    }
+
+    // The agents complete it even if this process is killed.
+    Result<void> restart_pending(bool cancels_on_signal) {
+        auto& steps = result_.report.steps;
+        if (request_.dry_run) {
+            steps.push_back(step_of("restart", "restart the other servers in turn, if needed", StepState::planned, ""));
+            if (request_.progress) request_.progress(steps.back());
+            return {};
+        }
+
+        BlockingCluster cluster{config_};
+        const auto done = plan_rolling_restart(cluster, true).and_then([&](const PlannedOperation& operation) {
+            return run_operation(cluster, operation, {request_.progress, 0ms, cancels_on_signal});
+        });
+        if (!done) return fail(done.error());
+        std::ranges::copy(done->report().steps, std::back_inserter(steps));
+        if (!done->steps.empty())
+            for (auto& [name, node] : nodes_) node.disconnect();
+        return {};
     }
 
     asio::awaitable<Result<void>> restart_if_needed(NodeChanges& part) {
@@ -264,13 +313,17 @@ class SettingsCommand {
             outcome = "; all changes were rolled back";
             auto undone = co_await step("roll_back", "restore the previous settings on " + part->node.str(),
                                         [&] { return server.undo(part->changes); });
-            if (undone && part->restart_requested) undone = co_await restart_if_needed(*part);
+            if (undone && part->was_rolled)
+                undone = restart_pending(false);
+            else if (undone && part->restart_requested)
+                undone = co_await restart_if_needed(*part);
             if (undone) continue;
 
             failures += "; the rollback failed: " + undone.error().what;
             if (const auto sql = server.pending_undo(part->changes); !sql.empty())
                 remedies += fmt::format(" on {}: {}", part->node.str(), sql);
             if (part->restart_requested) remedies += fmt::format(" pgcm restart {};", part->node.str());
+            if (part->was_rolled) remedies += " pgcm restart --rolling --pending;";
         }
         error.what += failures.empty() ? outcome : failures;
         if (!failures.empty()) error = {ErrorCode::failed, error.what, "run" + remedies};
@@ -288,6 +341,7 @@ class SettingsCommand {
     monitor::Observer observer_;
     asio::signal_set signals_;
     bool interrupted_ = false;
+    bool rolls_ = false;  // the agents restart the servers, as a planned operation
     std::map<NodeName, NodeSettings> nodes_;
     std::map<std::string, std::string> on_primary_;
     std::vector<NodeName> unavailable_;

@@ -39,6 +39,7 @@ class SwitchoverCommand {
         answer_.view = observer_.view();
         answer_.report = {"switchover", options_.dry_run, {}};
         if (auto chosen = choose(); !chosen) co_return fail(chosen.error());
+        if (auto usable = co_await agent::check_poolers(config_); !usable) co_return fail(usable.error());
         note_manual_work();
         if (options_.agree && !options_.dry_run)
             if (auto agreed = options_.agree(plan()); !agreed) co_return fail(agreed.error());
@@ -66,6 +67,7 @@ class SwitchoverCommand {
     std::string plan() const {
         auto text = fmt::format("{} will stop, {} will be promoted, and {} will follow it. Sessions on {} are closed.",
                                 from_.str(), to_.str(), from_.str(), from_.str());
+        if (!config_.poolers.empty()) text += " The poolers hold their clients meanwhile.";
         for (const auto& step : answer_.report.steps) text += "\nWarning: " + step.detail;
         return text;
     }

@@ -1,0 +1,154 @@
+#include "commands/client_configuration.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+
+#include "agent/pooler/files.hpp"
+#include "output/units.hpp"
+
+namespace pgcm::commands {
+namespace {
+
+constexpr std::string_view haproxy_template =
+    R"(# Written by `pgcm config haproxy`. Print it again after adding or removing a node.
+global
+    maxconn 1000
+
+defaults
+    mode tcp
+    retries 3
+    timeout connect 2s
+    timeout client 1d
+    timeout server 1d
+    timeout check 2s
+    default-server inter 500ms fall 2 rise 1 on-marked-down shutdown-sessions
+
+listen primary
+    bind {}
+    option httpchk GET /primary
+    http-check expect status 200
+{}
+listen standbys
+    bind {}
+    balance leastconn
+    option httpchk GET /replica?lag=16MB&replication_state=streaming
+    http-check expect status 200
+{})";
+
+std::string bracketed(const Address& address) {
+    const bool is_ipv6 = address.host.find(':') != std::string::npos;
+    return is_ipv6 ? fmt::format("[{}]:{}", address.host, address.port)
+                   : fmt::format("{}:{}", address.host, address.port);
+}
+
+std::string percent_encoded(const std::string& text) {
+    std::string encoded;
+    for (const char c : text) {
+        const auto byte = static_cast<unsigned char>(c);
+        const bool is_plain = std::isalnum(byte) != 0 || std::string_view{"-._~"}.find(c) != std::string_view::npos;
+        encoded += is_plain ? std::string{c} : fmt::format("%{:02X}", byte);
+    }
+    return encoded;
+}
+
+// A node in maintenance stays in the list for the primary, because a connection string outlives the maintenance.
+std::vector<Address> addresses_for(const config::Config& config, DsnTarget target) {
+    std::vector<Address> addresses;
+    if (target == DsnTarget::poolers) {
+        for (const auto& pooler : config.poolers)
+            addresses.push_back(postgres::Conninfo{pooler.conninfo}.set_default("port", "6432").addresses().front());
+        return addresses;
+    }
+    for (const auto& node : config.nodes) {
+        const bool fits = target == DsnTarget::primary ? !node.is_copy() : node.takes_readers() && node.delay == 0ms;
+        if (fits) addresses.push_back(agent::client_address(node));
+    }
+    return addresses;
+}
+
+postgres::Conninfo libpq_options(const DsnRequest& request, const std::string& sslmode) {
+    postgres::Conninfo options;
+    if (request.target != DsnTarget::poolers)
+        options.set("target_session_attrs", request.target == DsnTarget::primary ? "read-write" : "prefer-standby");
+    // Behind a paused pooler, the first login of a pool waits.
+    return options.set("connect_timeout", request.target == DsnTarget::poolers ? "10" : "2").set("sslmode", sslmode);
+}
+
+std::string uri_of(std::string_view scheme, const std::vector<Address>& addresses, const DsnRequest& request,
+                   std::vector<std::pair<std::string, std::string>> options) {
+    if (!request.user.empty()) options.emplace_back("user", request.user);
+    std::erase_if(options, [](const auto& option) { return option.second.empty(); });
+    const auto assignment = [](const auto& option) { return option.first + "=" + percent_encoded(option.second); };
+    return fmt::format("{}://{}/{}?{}", scheme, output::joined(addresses, bracketed, ","),
+                       percent_encoded(request.dbname), output::joined(options, assignment, "&"));
+}
+
+// The port at which other hosts reach the health checks.
+Result<std::string> health_port(const config::Config& config) {
+    const auto is_loopback = [](const std::string& host) {
+        return host.starts_with("127.") || host.starts_with("localhost") || host.starts_with("[::1]");
+    };
+    const bool is_local_cluster = is_loopback(agent::client_address(config.nodes.front()).host);
+    for (const auto& entry : config.serve.listen)
+        if (!entry.starts_with("unix:") && (is_local_cluster || !is_loopback(entry)))
+            return entry.substr(entry.rfind(':') + 1);
+    return fail(ErrorCode::refused, "HAProxy could not reach the health checks: serve.listen has no network address",
+                "on every node, set listen = \"0.0.0.0:9889\" in [serve], and run: sudo systemctl reload pgcm-watch");
+}
+
+}  // namespace
+
+Result<std::string> client_dsn(const config::Config& config, const DsnRequest& request, DsnFormat format) {
+    const auto addresses = addresses_for(config, request.target);
+    if (addresses.empty() && request.target == DsnTarget::poolers)
+        return fail(ErrorCode::usage, "the cluster has no pooler", "pgcm pooler add NAME CONNINFO");
+    if (addresses.empty()) return fail(ErrorCode::usage, "no node takes readers", "pgcm alter NODE reads=true");
+
+    const auto& example =
+        request.target == DsnTarget::poolers ? config.poolers.front().conninfo : config.nodes.front().conninfo;
+    const auto sslmode = example.get("sslmode").value_or("");
+    const auto options = libpq_options(request, sslmode);
+    if (format == DsnFormat::uri) return uri_of("postgresql", addresses, request, options.pairs());
+    if (format == DsnFormat::jdbc) {
+        constexpr std::array server_types{"primary", "preferSecondary", ""};  // by DsnTarget
+        return uri_of("jdbc:postgresql", addresses, request,
+                      {{"targetServerType", server_types.at(static_cast<std::size_t>(request.target))},
+                       {"loadBalanceHosts", request.target == DsnTarget::primary ? "" : "true"},
+                       {"connectTimeout", options.get("connect_timeout").value_or("")},
+                       {"sslmode", sslmode}});
+    }
+
+    postgres::Conninfo conninfo;
+    conninfo.set("host", output::joined(
+                             addresses, [](const Address& address) { return address.host; }, ","));
+    conninfo.set("port", output::joined(
+                             addresses, [](const Address& address) { return std::to_string(address.port); }, ","));
+    return conninfo.set("dbname", request.dbname).set("user", request.user).merge(options).str();
+}
+
+Result<std::string> haproxy_configuration(const config::Config& config, const Address& bind) {
+    const auto port = health_port(config);
+    if (!port) return fail(port.error());
+
+    std::string primaries, standbys;
+    std::vector<std::string> names;
+    for (const auto& node : config.nodes) {
+        auto name = node.name.str();
+        std::ranges::replace_if(
+            name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '-' && c != '.'; }, '_');
+        if (std::ranges::count(names, name) > 0) name += fmt::format("_{}", names.size() + 1);
+        names.push_back(name);
+
+        const auto line =
+            fmt::format("    server {} {} check port {}{}\n", name, bracketed(agent::client_address(node)), *port,
+                        config.serve.cert.empty() ? "" : " check-ssl verify none");
+        if (!node.is_copy()) primaries += line;
+        standbys += line;
+    }
+    const Address next{bind.host, static_cast<std::uint16_t>(bind.port + 1)};
+    return fmt::format(haproxy_template, bracketed(bind), primaries, bracketed(next), standbys);
+}
+
+}  // namespace pgcm::commands

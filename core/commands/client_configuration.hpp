@@ -1,0 +1,21 @@
+#pragma once
+// Connection strings and an HAProxy configuration for this cluster. Pure.
+#include "config/config.hpp"
+
+namespace pgcm::commands {
+
+enum class DsnFormat { libpq, uri, jdbc };
+enum class DsnTarget { primary, readers, poolers };
+
+struct DsnRequest {
+    DsnTarget target = DsnTarget::primary;
+    std::string dbname{}, user{};  // empty: left out
+};
+
+// Error: usage, if the cluster has no such server.
+Result<std::string> client_dsn(const config::Config& config, const DsnRequest& request, DsnFormat format);
+
+// `bind` is for the primary; the standbys get the next port. Error: refused, if it could not reach the health checks.
+Result<std::string> haproxy_configuration(const config::Config& config, const Address& bind);
+
+}  // namespace pgcm::commands

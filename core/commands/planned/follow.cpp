@@ -1,0 +1,128 @@
+#include "commands/planned/follow.hpp"
+
+#include <fmt/format.h>
+
+#include <boost/asio/signal_set.hpp>
+#include <csignal>
+
+#include "output/units.hpp"
+
+namespace pgcm::commands {
+namespace {
+
+constexpr milliseconds follow_interval = 150ms;
+// A new primary may show an older operation until the worker has written to it.
+constexpr milliseconds missing_operation_timeout = 60s;
+
+// Reports each state of each step once, and in order.
+class StepReporter {
+  public:
+    explicit StepReporter(Progress progress) : progress_(std::move(progress)) {}
+
+    bool report_changes(const PlannedOperation& operation) {
+        reported_.resize(operation.steps.size());
+        bool changed = false;
+        for (std::size_t i = 0; i < operation.steps.size(); ++i) {
+            const auto step = operation.steps[i].report();
+            auto& last = reported_[i];
+            if (step.state < last.state || (step.state == last.state && step.detail == last.detail)) continue;
+            last = step;
+            changed = true;
+            if (progress_) progress_(step);
+        }
+        return changed;
+    }
+
+  private:
+    Progress progress_;
+    std::vector<Step> reported_;
+};
+
+// Probes only when the last primary no longer answers as one.
+Result<StoredOperation> read_from_primary(BlockingCluster& cluster) {
+    const auto read = [&](const NodeName& primary) { return read_operation(cluster, primary); };
+    if (auto stored = cluster.primary().and_then(read)) return stored;
+    cluster.probe();
+    return cluster.primary().and_then(read);
+}
+
+}  // namespace
+
+Result<PlannedOperation> follow_operation(BlockingCluster& cluster, const std::string& id,
+                                          const FollowOptions& options) {
+    const auto& clock = cluster.clock();
+    const auto patience = options.patience > 0ms ? options.patience : 10 * cluster.config().command_timeout;
+    const auto signalled = std::make_shared<bool>(false);
+    asio::signal_set signals{cluster.executor()};
+    if (options.cancels_on_signal) {
+        signals.add(SIGINT);
+        signals.add(SIGTERM);
+        signals.async_wait([signalled](const boost::system::error_code& error, int) { *signalled = !error; });
+    }
+
+    StepReporter reporter{options.progress};
+    auto changed_at = clock.now(), found_at = clock.now();
+    for (; clock.now() < changed_at + patience; cluster.sleep(follow_interval)) {
+        if (*signalled && cancel_operation(cluster, false)) {
+            *signalled = false;
+            signals.clear();
+        }
+        const auto stored = read_from_primary(cluster);
+        const bool is_ours = stored && *stored && (*stored)->id == id;
+        if (!stored || is_ours) found_at = clock.now();
+        if (clock.now() >= found_at + missing_operation_timeout)
+            return fail("the operation is no longer stored: a failover lost it, or another one followed",
+                        "pgcm operation; pgcm history");
+        if (!is_ours) continue;
+
+        const auto& operation = **stored;
+        const bool is_waiting = operation.not_before && clock.wall() < *operation.not_before;
+        if (reporter.report_changes(operation) || is_waiting) changed_at = clock.now();
+        if (!operation.is_active()) return operation;
+    }
+    return fail(
+        ErrorCode::timeout,
+        fmt::format("the operation has made no progress for {}; the agents continue it", output::duration(patience)),
+        "pgcm operation --wait; pgcm history");
+}
+
+Result<PlannedOperation> outcome_of(PlannedOperation operation) {
+    if (operation.error) return fail(*operation.error);
+    if (operation.state != OperationState::cancelled) return operation;
+    return fail(ErrorCode::interrupted, operation.title + " was cancelled", "pgcm operation");
+}
+
+Result<PlannedOperation> run_operation(BlockingCluster& cluster, const PlannedOperation& operation,
+                                       const FollowOptions& options) {
+    if (operation.steps.empty()) return operation;
+    const auto submitted = cluster.primary().and_then(
+        [&](const NodeName& primary) { return submit_operation(cluster, primary, operation); });
+    if (!submitted) return fail(submitted.error());
+    if (operation.not_before) return operation;
+    return follow_operation(cluster, operation.id, options).and_then(outcome_of);
+}
+
+Result<PlannedOperation> cancel_operation(BlockingCluster& cluster, bool dry_run,
+                                          std::optional<OperationKind> only_kind) {
+    const auto cancel = [&](StoredOperation& operation) -> Result<void> {
+        if (!operation || !operation->is_active() || operation->kind != only_kind.value_or(operation->kind))
+            return fail(ErrorCode::refused,
+                        fmt::format("there is no {} to cancel", only_kind ? name_of(*only_kind) : "operation"),
+                        "pgcm operation");
+        if (operation->is_of_upgrade())
+            return fail(ErrorCode::refused, operation->title + " cannot be cancelled", "pgcm upgrade --rollback");
+        operation->is_cancelled = true;
+        if (!operation->has_begun()) operation->state = OperationState::cancelled;
+        return {};
+    };
+    cluster.probe();
+    const auto primary = cluster.primary();
+    if (!primary) return fail(primary.error());
+
+    auto operation = dry_run ? read_operation(cluster, *primary) : change_operation(cluster, *primary, cancel);
+    if (!operation) return fail(operation.error());
+    if (const auto possible = dry_run ? cancel(*operation) : Result<void>{}; !possible) return fail(possible.error());
+    return **operation;
+}
+
+}  // namespace pgcm::commands

@@ -1,0 +1,160 @@
+#include "commands/planned/plans.hpp"
+
+#include <fmt/format.h>
+
+#include "agent/pooler/pause.hpp"
+#include "commands/parameter.hpp"
+#include "failover/alerts.hpp"
+#include "failover/maintenance.hpp"
+#include "failover/manual_checks.hpp"
+
+namespace pgcm::commands {
+namespace {
+
+// The settings that a restart would change, with their present and next values. pg_file_settings also shows the edits
+// that no reload has seen yet.
+constexpr std::string_view pending_settings_sql = R"(SELECT s.name, s.setting, coalesce(f.setting, s.boot_val)
+  FROM pg_settings s LEFT JOIN (SELECT DISTINCT ON (lower(name)) * FROM pg_file_settings
+                                 ORDER BY lower(name), seqno DESC) f ON lower(f.name) = lower(s.name)
+ WHERE s.pending_restart OR s.context = 'postmaster' AND f.error IS NOT NULL)";
+
+struct PendingRestart {
+    std::string reasons;  // empty: none is needed
+    bool raises_limit = false, lowers_limit = false;
+};
+
+Result<PendingRestart> pending_restart_of(BlockingCluster& cluster, const NodeName& node, const Alerts& alerts) {
+    const auto settings = cluster.query(node, std::string{pending_settings_sql});
+    if (!settings) return fail(settings.error());
+
+    PendingRestart pending;
+    const auto add = [&](const std::string& reason) {
+        pending.reasons += (pending.reasons.empty() ? "" : ", ") + reason;
+    };
+    for (const auto& row : settings->rows) {
+        const auto name = row.at(0).value_or("");
+        add(name);
+        if (!limits_replay(name)) continue;
+        const auto number = [&](std::size_t column) { return std::atoi(row.at(column).value_or("").c_str()); };
+        (number(2) < number(1) ? pending.lowers_limit : pending.raises_limit) = true;
+    }
+    for (const auto& alert : alerts)
+        if (alert.code == AlertCode::binary_replaced && alert.node == node) add("new binary");
+    return pending;
+}
+
+Result<NodeName> primary_that_can_operate(BlockingCluster& cluster) {
+    cluster.probe();
+    return check_agents_can_operate(cluster).and_then([&] { return cluster.primary(); });
+}
+
+Result<void> check_poolers(BlockingCluster& cluster) {
+    return cluster.run(agent::check_poolers(cluster.config()));
+}
+
+// The preconditions of `pgcm switchover`.
+Result<void> check_switchover(const BlockingCluster& cluster, const std::optional<NodeName>& to) {
+    return switch_over(cluster.config(), {.to = to, .dry_run = true}).map([](const CommandResult&) {});
+}
+
+PlannedStep switchover_step(const NodeName& from, const std::optional<NodeName>& to) {
+    return {PlannedStepKind::switchover,
+            fmt::format("switch over from {} to {}", from.str(), to ? to->str() : "the best standby"), from,
+            to.value_or(NodeName{}).str()};
+}
+
+// A node in maintenance that is down is left out.
+Result<std::vector<NodeName>> standbys_to_restart(const View& view, const Policy& policy, const NodeName& primary) {
+    std::vector<NodeName> standbys;
+    for (const auto* server : view.servers()) {
+        const auto& name = server->node;
+        const bool is_up = accepts_as(Role::standby, *server);
+        if (name == primary || (!is_up && !policy.find(name)->maintenance.empty())) continue;
+        if (!is_up || !has_session(*server, agent_session(name)))
+            return fail(ErrorCode::refused,
+                        fmt::format("cannot restart all servers: {} of {} is not running",
+                                    is_up ? "the agent" : "the server", name.str()),
+                        "pgcm status");
+        standbys.push_back(name);
+    }
+    const bool loses_lease = policy.quorum == Quorum::majority &&
+                             failover::voters_in_reach_beside(view, primary) < majority_of(policy.voters());
+    if (loses_lease)
+        return fail(ErrorCode::refused, "cannot restart all servers: too few voters are up to do without one",
+                    "pgcm status");
+    return standbys;
+}
+
+}  // namespace
+
+Result<PlannedOperation> plan_rolling_restart(BlockingCluster& cluster, bool only_pending) {
+    const auto primary = primary_that_can_operate(cluster);
+    if (!primary) return fail(primary.error());
+    const auto& view = cluster.view();
+    const auto& policy = cluster.config().policy;
+    auto nodes = standbys_to_restart(view, policy, *primary);
+    if (!nodes) return fail(nodes.error());
+    nodes->push_back(*primary);
+
+    auto operation = new_operation(OperationKind::rolling_restart, "rolling restart");
+    const auto alerts = failover::assess(view, policy);
+    for (const auto& node : *nodes) {
+        const auto pending = pending_restart_of(cluster, node, alerts);
+        if (!pending) return fail(pending.error());
+        if (only_pending && pending->reasons.empty()) continue;
+
+        // A standby must not have a lower limit than its primary, so the primary lowers it first.
+        const bool goes_first = node == *primary && pending->lowers_limit;
+        if (goes_first && pending->raises_limit)
+            return fail(
+                ErrorCode::refused,
+                "no order of restarts fits these settings, of which some rise and some fall: " + pending->reasons,
+                "undo one of the changes, or make them with `pgcm settings --restart`");
+
+        PlannedStep step{PlannedStepKind::restart, "restart " + node.str(), node};
+        if (node == *primary) {
+            if (auto usable = check_poolers(cluster); !usable) return fail(usable.error());
+            step.what = "restart the primary " + node.str();
+            if (!goes_first && failover::switchover_target(view, State{}, policy)) step = switchover_step(node, {});
+        }
+        if (!pending->reasons.empty()) step.what += " (" + pending->reasons + ")";
+        operation.steps.insert(goes_first ? operation.steps.begin() : operation.steps.end(), std::move(step));
+    }
+    return operation;
+}
+
+Result<PlannedOperation> plan_scheduled_switchover(BlockingCluster& cluster, const std::optional<NodeName>& to,
+                                                   WallTime at) {
+    const auto primary = primary_that_can_operate(cluster);
+    if (!primary) return fail(primary.error());
+    if (auto possible = check_switchover(cluster, to); !possible) return fail(possible.error());
+
+    auto operation = new_operation(OperationKind::switchover, to ? "switchover to " + to->str() : "switchover");
+    operation.not_before = at;
+    operation.steps.push_back(switchover_step(*primary, to));
+    return operation;
+}
+
+Result<PlannedOperation> plan_maintenance(BlockingCluster& cluster, const NodeName& node, const std::string& why) {
+    const auto& policy = cluster.config().policy;
+    auto operation = new_operation(OperationKind::maintenance, "pause " + node.str());
+    if (!policy.find(node)->maintenance.empty()) return operation;
+
+    const auto primary = primary_that_can_operate(cluster);
+    if (!primary) return fail(primary.error());
+    if (const auto obstacle = failover::against_maintenance(cluster.view(), policy, node); !obstacle.empty())
+        return fail(ErrorCode::refused, fmt::format("cannot pause {}: {}", node.str(), obstacle),
+                    "start or resume the other nodes first; see `pgcm status`");
+    if (const auto storable = config::members_of(cluster.config(), {}); !storable) return fail(storable.error());
+
+    if (node == *primary) {
+        if (auto possible = check_switchover(cluster, {}); !possible) return fail(possible.error());
+        operation.steps.push_back(switchover_step(node, {}));
+    }
+    operation.steps.push_back({PlannedStepKind::maintenance,
+                               "exclude " + node.str() + " from elections, synchronous commits and readers", node,
+                               "by " + operation.by + (why.empty() ? "" : ": " + why)});
+    return operation;
+}
+
+}  // namespace pgcm::commands

@@ -1,0 +1,22 @@
+#pragma once
+// `pgcm pooler`: the poolers that the cluster stores, and the state of all.
+#include "commands/commands.hpp"
+
+namespace pgcm::commands {
+
+struct PoolerStatus {
+    config::Pooler pooler;
+    std::string route{};  // a node's name, or an address that is none's; empty: unknown
+    std::string pool_mode{};
+    bool is_paused = false;  // by pgcm
+    std::optional<Error> problem{};
+};
+
+std::vector<PoolerStatus> pooler_statuses(const config::Config& config);
+
+// The membership change. Error: the pooler cannot be controlled from this host. Unless it is a dry run, this points the
+// pooler at the primary.
+Result<MembersRequest> request_to_add(const config::Config& config, const config::Pooler& pooler, bool dry_run);
+Result<MembersRequest> request_to_remove(const config::Config& config, const NodeName& pooler);
+
+}  // namespace pgcm::commands
