@@ -75,8 +75,13 @@ Result<void> check_address(const std::string& address, bool on_loopback) {
     return {};
 }
 
-std::string http_address(const std::string& address) {
-    return (address.starts_with("127.") ? address : "127.0.0.1") + ":9889";
+std::string http_listen_value(const std::string& address) {
+    if (address.starts_with("127.")) return fmt::format(R"("{}:9889")", address);
+
+    // The node's own address may not be configured yet when the agent starts.
+    const auto is_ipv6 = [](const std::string& ip) { return ip.find(':') != std::string::npos; };
+    return std::ranges::any_of(agent::ip_addresses_of(address), is_ipv6) ? R"(["0.0.0.0:9889", "[::]:9889"])"
+                                                                         : R"("0.0.0.0:9889")";
 }
 
 std::string http_address_for_standby(const std::string& of_primary, const std::string& address) {

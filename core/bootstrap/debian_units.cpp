@@ -7,12 +7,14 @@
 namespace pgcm::bootstrap {
 namespace {
 
-// In both, {0} is the pg_ctlcluster command for the server.
+// {0} is the name of the server. Its version changes with `pgcm upgrade`, which cannot write this file.
 constexpr std::string_view reload_drop_in = R"(# Written by pgcm. Reloads the server also when pgcm has started it.
 [Service]
-ExecReload=-{0} reload
+ExecReload=-/bin/sh -c 'for version in $$(ls /etc/postgresql); do \
+    /usr/bin/pg_ctlcluster --skip-systemctl-redirect $$version {0} reload 2>/dev/null; done; true'
 )";
 
+// {0} is the pg_ctlcluster command for the server.
 constexpr std::string_view instance_drop_in =
     R"(# Written by pgcm, whose agent starts and stops this server outside of this unit.
 [Unit]
@@ -44,7 +46,7 @@ Result<void> adapt_debian_units(const HostServer& server) {
 
     auto done = write_file(server.config_dir() + "/start.conf",
                            "# pgcm's agent starts this server after it has checked the other nodes.\nmanual\n");
-    if (done) done = write_drop_in("postgresql", fmt::format(reload_drop_in, control));
+    if (done) done = write_drop_in("postgresql", fmt::format(reload_drop_in, server.name));
     if (done) done = write_drop_in("postgresql@" + instance, fmt::format(instance_drop_in, control));
     if (done) done = run_program(program({"systemctl", "daemon-reload"}));
     return done;

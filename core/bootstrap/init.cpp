@@ -9,6 +9,7 @@
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
 #include "config/load.hpp"
+#include "config/upgraded_paths.hpp"
 #include "config/values.hpp"
 #include "os/host_shutdown.hpp"
 #include "postgres/lock_keys.hpp"
@@ -125,6 +126,8 @@ class Init {
                         "set cluster.local in that file, or move it away");
         config_ = std::move(*config);
         toml_ = file->text;
+        if (config::has_upgraded_paths(config_))
+            toml_ = config::with_paths(toml_, config::ServerPaths::of(config_.server));
         keeps_configuration_ = true;
         return {};
     }
@@ -224,7 +227,7 @@ class Init {
         if (server_.is_debian_cluster())
             text += fmt::format("config_file = {}\n", toml_readable(server_.config_dir() + "/postgresql.conf"));
         text += fmt::format("replication_conninfo = {}\n\n[serve]\nlisten = {}\n", toml_readable(replication.str()),
-                            toml_readable(http_address(address_)));
+                            http_listen_value(address_));
         // Preserve the synchronous replication settings of an adopted cluster.
         if (has_standbys) text += "\n# \"off\" leaves synchronous_standby_names as it is.\n[sync]\nmode = \"off\"\n";
         return text;
@@ -305,8 +308,12 @@ class Init {
         auto admin_key = agent::read_or_create_admin_key(config_.state_dir);
         if (!admin_key) return admin_key;
 
-        const Invitation invitation{config::with_members(toml_, *members), roles_.passwords, server_.version,
-                                    state_.system_identifier, *admin_key};
+        const Invitation invitation{config::with_members(toml_, *members),
+                                    roles_.passwords,
+                                    server_.version,
+                                    state_.system_identifier,
+                                    *admin_key,
+                                    config::has_upgraded_paths(config_)};
         auto admitted =
             change_admission(fmt::format("ALTER ROLE {} LOGIN PASSWORD {} VALID UNTIL {};\n"
                                          "DELETE FROM pgcm.invitation; INSERT INTO pgcm.invitation VALUES ({}, {});",

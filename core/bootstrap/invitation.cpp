@@ -19,7 +19,8 @@ std::string seal(const Invitation& invitation, const std::string& code) {
                                      {"passwords", invitation.passwords},
                                      {"version", invitation.version},
                                      {"system", invitation.system},
-                                     {"admin_key", invitation.admin_key}}
+                                     {"admin_key", invitation.admin_key},
+                                     {"is_upgraded", invitation.is_upgraded}}
                           .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
     return agent::encrypt("seal", code, text);
 }
@@ -31,8 +32,8 @@ Result<Invitation> unseal(const std::string& sealed, const std::string& code) tr
     if (document.at("schema") != schema)
         return fail(ErrorCode::refused, "the invitation is from another version of pgcm",
                     "install the same version on all hosts");
-    return Invitation{document.at("toml"), document.at("passwords"), document.at("version"), document.at("system"),
-                      document.value("admin_key", "")};
+    return Invitation{document.at("toml"),   document.at("passwords"),        document.at("version"),
+                      document.at("system"), document.value("admin_key", ""), document.value("is_upgraded", false)};
 } catch (const nlohmann::json::exception& error) {
     return fail(std::string{"could not parse the invitation: "} + error.what());
 }

@@ -15,6 +15,7 @@ struct Invitation {
     std::string version;                           // of PostgreSQL, "15"
     std::string system;                            // the identifier of the database system
     std::string admin_key{};                       // empty: from an earlier release
+    bool is_upgraded = false;                      // `toml` has the server's paths, and the host's own file does not
 };
 
 // The role by which a new host logs in. Its password is made of the code, too.

@@ -9,6 +9,7 @@
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
 #include "config/load.hpp"
+#include "config/upgraded_paths.hpp"
 #include "config/values.hpp"
 #include "postgres/role_settings.hpp"
 
@@ -54,7 +55,13 @@ Result<void> fetch_agent_configuration(InvitingCluster& cluster, const Conninfo&
     cluster.toml = config::with_members(!text.empty() && config::is_utf8(text) ? text : cluster.invitation.toml,
                                         config::without_defaults(*members));
     cluster.toml = config::with_value(cluster.toml, "cluster", "local", "");
-    auto current = config::parse(cluster.toml, "pgcm.toml of " + login.get("host").value_or(""));
+    const auto name = "pgcm.toml of " + login.get("host").value_or("");
+    auto current = config::parse(cluster.toml, name);
+    // After `pgcm upgrade`, the file still names the old server.
+    if (current && cluster.invitation.is_upgraded) {
+        cluster.toml = config::with_paths(cluster.toml, config::ServerPaths::of(sealed->server));
+        current = config::parse(cluster.toml, name);
+    }
     if (!current) return fail(current.error());
 
     // Root creates and hands over these paths, so only the authenticated copy may name them.

@@ -237,7 +237,7 @@ class Join {
         }
         if (server_.bin_dir != cluster_.config.server.bin_dir) set("postgres", "bin_dir", server_.bin_dir);
         if (address_.starts_with("127."))
-            set("serve", "listen", http_address(address_));
+            toml_ = config::with_value(toml_, "serve", "listen", http_listen_value(address_));
         else
             adapt_http_addresses();
 
