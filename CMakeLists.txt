@@ -26,6 +26,7 @@ pgcm_room(preflight model output monitor)
 pgcm_room(agent     model os postgres config failover server output http monitor)
 pgcm_room(commands  agent)
 pgcm_room(bootstrap commands)
+pgcm_room(upgrade   bootstrap)
 
 file(GLOB cmd_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cmd/*.cpp)
 if(WIN32)
@@ -35,14 +36,14 @@ else()
     list(APPEND cmd_sources cmake/arc4random.cpp)
 endif()
 add_executable(pgcm ${cmd_sources})
-target_link_libraries(pgcm PRIVATE pgcm_bootstrap pgcm_commands pgcm_preflight CLI11::CLI11)
+target_link_libraries(pgcm PRIVATE pgcm_upgrade pgcm_bootstrap pgcm_commands pgcm_preflight CLI11::CLI11)
 target_compile_definitions(pgcm PRIVATE PGCM_VERSION="${PROJECT_VERSION}")
 set_target_properties(pgcm PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 # Starting is most of what a short command costs: libstdc++ as a shared library has 4,000 symbols to be looked up then.
 target_link_options(pgcm PRIVATE $<$<CONFIG:Release>:-static-libstdc++ -Wl,-O1 -Wl,--gc-sections>)
 
 # These run once per command or spend their time waiting for servers; -O2 would only lengthen the build.
-foreach(target pgcm pgcm_bootstrap pgcm_commands pgcm_config pgcm_preflight pgcm_server)
+foreach(target pgcm pgcm_bootstrap pgcm_commands pgcm_config pgcm_preflight pgcm_server pgcm_upgrade)
     target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
 endforeach()
 

@@ -1,4 +1,4 @@
-// promote, demote, follow, sync-standby, rebuild, restart, settings, switchover, pause and resume.
+// promote, demote, follow, sync-standby, rebuild and settings.
 #include <iostream>
 
 #include "commands/commands.hpp"
@@ -11,29 +11,9 @@
 namespace pgcm::cmd {
 namespace {
 
-Result<std::optional<NodeName>> node_named(const std::optional<std::string>& text, const config::Config& config) {
-    if (!text) return std::nullopt;
-    const auto name = NodeName::make(*text);
-    if (!name) return fail(name.error());
-    if (config.find(*name) == nullptr)
-        return fail(ErrorCode::usage, "--to: \"" + *text + "\" is not a node of " + config.path,
-                    names_of(config, false));
-    return *name;
-}
-
 // Whether the steps are told as text while they go on, so that the end need not tell them again.
 bool tells_people(const Options& options) {
     return !options.quiet && (options.table || at_terminal(Stream::errors));
-}
-
-Result<int> tell(const Result<commands::CommandResult>& answer, const Options& options) {
-    if (!answer) return fail(answer.error());
-    const auto& [view, reasons, action, report] = *answer;
-    const bool seen = tells_people(options) && !report.dry_run && !report.steps.empty() && reasons.empty();
-    if (options.for_people() && seen) return print(action + ": done\n", 0);
-    return print(options.for_people() ? output::operation_text(action, report, reasons, options.style())
-                                      : output::operation_json(action, report, reasons, output::Layout::indented),
-                 0);
 }
 
 // A command that acts on the local node.
@@ -46,13 +26,15 @@ struct Change {
 Result<int> carry_out(const Change& change, const Options& options) {
     const auto config = configuration_to_change(options, true);
     if (!config) return fail(config.error());
-    const auto target = node_named(change.to, *config);
-    if (!target) return fail(target.error());
-    if (*target && *target == config->local)
-        return fail(ErrorCode::usage, "--to: " + (*target)->str() + " is the local node",
-                    "specify the primary, or omit --to");
     auto request = change.request;
-    request.to = *target;
+    if (change.to) {
+        const auto target = node_named(*change.to, *config, "--to");
+        if (!target) return fail(target.error());
+        if (*target == config->local)
+            return fail(ErrorCode::usage, "--to: " + target->str() + " is the local node",
+                        "specify the primary, or omit --to");
+        request.to = *target;
+    }
     request.dry_run = change.flags.dry_run;
     request.progress = progress(options);
     if (change.flags.asks) request.agree = [&](const auto& plan) { return change.flags.confirm(options, plan); };
@@ -70,34 +52,6 @@ void add_upstream(CLI::App& command, Change& change) {
         ->type_name("NODE");
 }
 
-Result<int> switch_over(const std::optional<std::string>& to, const ChangeOptions& flags, const Options& options) {
-    const auto config = options.configuration_to_connect();
-    if (!config) return fail(config.error());
-    commands::SwitchoverOptions switchover;
-    const auto lasts = options.deadline(switchover.lasts);
-    if (!lasts) return fail(lasts.error());
-    const auto target = node_named(to, *config);
-    if (!target) return fail(target.error());
-    switchover.to = *target;
-    switchover.lasts = *lasts;
-    switchover.dry_run = flags.dry_run;
-    switchover.progress = progress(options);
-    switchover.agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
-    return tell(commands::switch_over(*config, switchover), options);
-}
-
-Result<int> rebuild(const std::string& node, bool restarts, const ChangeOptions& flags, const Options& options) {
-    const auto config = configuration_to_change(options, false);
-    if (!config) return fail(config.error());
-    const auto name = NodeName::make(node);
-    if (!name) return fail(name.error());
-    if (config->find(*name) == nullptr)
-        return fail(ErrorCode::usage, node + " is not a node of the cluster", names_of(*config, false));
-    commands::RebuildOptions wanted{*name, restarts, flags.dry_run, progress(options), {}};
-    wanted.agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
-    return tell(commands::rebuild(*config, wanted), options);
-}
-
 Result<int> settings(commands::SettingsRequest request, const ChangeOptions& flags, const Options& options) {
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
@@ -110,19 +64,6 @@ Result<int> settings(commands::SettingsRequest request, const ChangeOptions& fla
     return print(options.for_people() ? output::settings_table(done->nodes, done->rows, options.style())
                                       : output::settings_json(done->nodes, done->rows, output::Layout::indented),
                  0);
-}
-
-Result<int> pause(commands::PauseRequest request, const std::optional<std::string>& lasts, const ChangeOptions& flags,
-                  const Options& options) {
-    if (lasts) {
-        const auto duration = duration_of("--for", *lasts);
-        if (!duration) return fail(duration.error());
-        request.lasts = *duration;
-    }
-    const auto config = configuration_to_change(options, false);
-    if (!config) return fail(config.error());
-    request.dry_run = flags.dry_run;
-    return tell(commands::pause(*config, request), options);
 }
 
 }  // namespace
@@ -154,6 +95,16 @@ Result<config::Config> configuration_to_change(const Options& options, bool need
     return config;
 }
 
+Result<int> tell(const Result<commands::CommandResult>& answer, const Options& options) {
+    if (!answer) return fail(answer.error());
+    const auto& [view, reasons, action, report] = *answer;
+    const bool seen = tells_people(options) && !report.dry_run && !report.steps.empty() && reasons.empty();
+    if (options.for_people() && seen) return print(action + ": done\n", 0);
+    return print(options.for_people() ? output::operation_text(action, report, reasons, options.style())
+                                      : output::operation_json(action, report, reasons, output::Layout::indented),
+                 0);
+}
+
 Result<int> tell_steps(const OperationReport& report, const Options& options) {
     return tell(commands::CommandResult{{}, {}, report.operation, report}, options);
 }
@@ -170,6 +121,16 @@ Result<int> change_members(const config::Config& config, commands::MembersReques
         return {};
     };
     return tell(commands::change_members(config, request), options);
+}
+
+Result<int> rebuild(const std::string& node, bool restarts, const ChangeOptions& flags, const Options& options) {
+    const auto config = configuration_to_change(options, false);
+    if (!config) return fail(config.error());
+    const auto name = node_named(node, *config);
+    if (!name) return fail(name.error());
+    commands::RebuildOptions wanted{*name, restarts, flags.dry_run, progress(options), {}};
+    wanted.agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
+    return tell(commands::rebuild(*config, wanted), options);
 }
 
 Command add_promote(CLI::App& app, Options& options) {
@@ -225,50 +186,14 @@ Command add_rebuild(CLI::App& app, Options& options) {
     return {command, [=, &options] { return rebuild(*node, false, *flags, options); }};
 }
 
-Command add_restart(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("restart", "Restart the server of a node");
-    auto node = std::make_shared<std::string>();
-    auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("node", *node, "Node name")->type_name("NODE")->required();
-    flags->add_to(*command, true);
-    return {command, [=, &options] { return rebuild(*node, true, *flags, options); }};
-}
-
 Command add_settings(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("settings", "Compare the settings of all servers, or change them everywhere");
     auto request = std::make_shared<commands::SettingsRequest>();
     auto flags = std::make_shared<ChangeOptions>();
     command->add_option("changes", request->changes, "Parameters to set on all nodes")->type_name("SETTING=VALUE");
-    command->add_flag("--restart", request->restarts, "Restart the servers one at a time if a parameter requires it");
+    command->add_flag("--restart", request->restarts, "Follow with a rolling restart if a parameter requires it");
     flags->add_to(*command, true);
     return {command, [=, &options] { return settings(*request, *flags, options); }};
-}
-
-Command add_switchover(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("switchover", "Switch the primary role to a standby without data loss");
-    auto to = std::make_shared<std::optional<std::string>>();
-    auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("--to", *to, "The standby to promote (default: the best candidate)")->type_name("NODE");
-    flags->add_to(*command, true);
-    return {command, [=, &options] { return switch_over(*to, *flags, options); }};
-}
-
-Command add_pause(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("pause", "Pause automatic failover, starts and stops on all nodes");
-    auto request = std::make_shared<commands::PauseRequest>();
-    auto lasts = std::make_shared<std::optional<std::string>>();
-    auto flags = std::make_shared<ChangeOptions>();
-    command->add_option("--why", request->why, "Reason, shown by pgcm status")->type_name("TEXT");
-    command->add_option("--for", *lasts, "End the pause after this time, e.g. 30m")->type_name("DURATION");
-    flags->add_to(*command, false);
-    return {command, [=, &options] { return pause(*request, *lasts, *flags, options); }};
-}
-
-Command add_resume(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("resume", "Resume automatic failover");
-    auto flags = std::make_shared<ChangeOptions>();
-    flags->add_to(*command, false);
-    return {command, [=, &options] { return pause({.ends = true}, std::nullopt, *flags, options); }};
 }
 
 }  // namespace pgcm::cmd

@@ -95,6 +95,8 @@ Command add_config(CLI::App& app, Options& options) {
     const auto unsets = add_config_unset(*command, options);
     auto* imports = command->add_subcommand("import", "Print a pgClusterMonitor config.ini as TOML");
     auto* inits = command->add_subcommand("init", "Print a configuration for the cluster that already runs");
+    const auto haproxy = add_config_haproxy(*command, options);
+    const auto pgbouncer = add_config_pgbouncer(*command, options);
     for (auto* part : {checks, shows, imports, inits}) part->fallthrough();
     auto offline = std::make_shared<bool>(false);
     checks->add_flag("--offline", *offline, "Check only the file and this host; connect to no server");
@@ -108,6 +110,8 @@ Command add_config(CLI::App& app, Options& options) {
                 if (shows->parsed()) return show(options);
                 if (sets.app->parsed()) return sets.run();
                 if (unsets.app->parsed()) return unsets.run();
+                if (haproxy.app->parsed()) return haproxy.run();
+                if (pgbouncer.app->parsed()) return pgbouncer.run();
                 if (imports->parsed()) return import(*path, options);
                 if (inits->parsed()) return init(*conninfo, options);
                 return fail(ErrorCode::usage, "pgcm config requires a subcommand",

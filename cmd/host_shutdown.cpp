@@ -4,9 +4,25 @@
 
 #include "exit.hpp"
 #include "options.hpp"
+#include "os/files.hpp"
+#include "os/process.hpp"
 #include "server/shutdown.hpp"
 
 namespace pgcm::cmd {
+namespace {
+
+// A child reads the configuration, as the server's user. Whatever comes of it, the server is stopped.
+void pause_poolers_of(const ServedDirectory& server) {
+    Invocation drain;
+    drain.program = own_program();
+    drain.argv = {"pgcm", std::string{drain_command}};
+    drain.run_as = owner_name(server.path);
+    drain.timeout = 10s;
+    const auto outcome = wait_for(drain);
+    if (outcome && !outcome->output.empty()) (void)print(outcome->output);
+}
+
+}  // namespace
 
 Result<int> stop_servers_at_host_shutdown() {
     const auto shutting_down = host_is_shutting_down();
@@ -15,6 +31,7 @@ Result<int> stop_servers_at_host_shutdown() {
     if (!*shutting_down) return done;
 
     const auto servers = servers_of_service();
+    if (!servers.empty()) pause_poolers_of(servers.front());
     for (const auto& directory : servers)
         (void)print("the host is shutting down: stopping the server in " + directory.path);
 

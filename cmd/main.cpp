@@ -65,6 +65,8 @@ int run(int argc, char** argv) {
         add_resume(app, options),   add_sync_standby(app, options), add_watch(app, options),
         add_serve(app, options),    add_config(app, options),       add_history(app, options),
         add_witness(app, options),  add_recover(app, options),      add_hba(app, options),
+        add_dsn(app, options),      add_pooler(app, options),       add_operation(app, options),
+        add_upgrade(app, options),
     };
     if (has_service_manager()) commands.push_back(add_service(app, options));
     try {
@@ -98,5 +100,11 @@ int main(int argc, char** argv) {
         const auto code = pgcm::cmd::stop_servers_at_host_shutdown();
         return code ? *code : pgcm::cmd::report(code.error(), {});
     }
+    if (command == pgcm::cmd::drain_command) {
+        const auto code = pgcm::cmd::drain_poolers();
+        return code ? *code : pgcm::cmd::report(code.error(), {});
+    }
+    if (const auto code = argc == 3 ? pgcm::cmd::run_worker(command, argv[2]) : std::nullopt)
+        return *code ? **code : pgcm::cmd::report(code->error(), {});
     return pgcm::cmd::run(argc, argv);
 }

@@ -59,4 +59,18 @@ std::optional<WallTime> parse_moment(std::string_view text, WallTime now) {
     return *local - *offset;
 }
 
+std::optional<WallTime> parse_future_moment(std::string_view text, WallTime now) {
+    text = config::trim_spaces(text);
+    constexpr std::string_view in = "in ";
+    if (const auto duration = config::parse_duration(text.substr(text.starts_with(in) ? in.size() : 0)))
+        return now + *duration;
+    if (text.find(':') > 2) return parse_moment(text, now);
+
+    constexpr std::chrono::days day{1};
+    const auto yesterday = format_time(now - day).substr(0, std::string_view{"2026-01-01T"}.size());
+    auto moment = parse_moment(yesterday + std::string{text}, now);
+    while (moment && *moment <= now) *moment += day;
+    return moment;
+}
+
 }  // namespace pgcm::cmd

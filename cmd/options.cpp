@@ -84,6 +84,15 @@ Result<void> ChangeOptions::confirm(const Options& options, const std::string& p
     return fail(ErrorCode::refused, "not confirmed; nothing was changed");
 }
 
+Result<NodeName> node_named(const std::string& text, const config::Config& config, const std::string& flag) {
+    auto name = NodeName::make(text);
+    if (!name || config.find(*name) != nullptr) return name;
+    return fail(ErrorCode::usage,
+                flag.empty() ? text + " is not a node of the cluster"
+                             : flag + ": \"" + text + "\" is not a node of the cluster",
+                names_of(config, false));
+}
+
 std::string names_of(const config::Config& config, bool witnesses) {
     std::string names;
     for (const auto& node : config.nodes) names += (names.empty() ? "" : ", ") + node.name.str();

@@ -74,6 +74,13 @@ Command add_rebuild(CLI::App& app, Options& options);
 Command add_restart(CLI::App& app, Options& options);
 Command add_settings(CLI::App& app, Options& options);
 Command add_service(CLI::App& app, Options& options);
+Command add_dsn(CLI::App& app, Options& options);
+Command add_pooler(CLI::App& app, Options& options);
+Command add_operation(CLI::App& app, Options& options);
+Command add_upgrade(CLI::App& app, Options& options);
+// Parts of `pgcm config`.
+Command add_config_haproxy(CLI::App& config, Options& options);
+Command add_config_pgbouncer(CLI::App& config, Options& options);
 
 // --- of commands that change something (change.cpp)
 
@@ -81,7 +88,10 @@ Command add_service(CLI::App& app, Options& options);
 commands::Progress progress(const Options& options);
 // With --timeout for each step.
 Result<config::Config> configuration_to_change(const Options& options, bool needs_local);
+Result<int> tell(const Result<commands::CommandResult>& answer, const Options& options);
 Result<int> tell_steps(const OperationReport& report, const Options& options);
+// Re-clones the node, or restarts its server.
+Result<int> rebuild(const std::string& node, bool restarts, const ChangeOptions& flags, const Options& options);
 Result<int> change_members(const config::Config& config, commands::MembersRequest request, const ChangeOptions& flags,
                            const Options& options);
 
@@ -90,6 +100,12 @@ struct WatchFlags {
 };
 // The agent, until it is told to end.
 Result<int> watch(const Options& options, const WatchFlags& flags = {});
+
+// The processes that an agent starts. Empty: that is no such command.
+std::optional<Result<int>> run_worker(std::string_view command, const std::string& config_file);
+// Pauses the poolers if the local server is the primary, and leaves them to the other agents.
+inline constexpr std::string_view drain_command = "internal-drain";
+Result<int> drain_poolers();
 
 // Does nothing unless the host is shutting down.
 Result<int> stop_servers_at_host_shutdown();
@@ -100,6 +116,8 @@ Result<int> record_guard_stop(const std::string& state_dir, const std::string& n
 Result<void> act_as_agent_user(const config::Config& config);
 void use_server_passwords(const config::Config& config);
 
+// Error: usage, if the configuration has no such node. `flag` is empty for an argument.
+Result<NodeName> node_named(const std::string& text, const config::Config& config, const std::string& flag = {});
 // "valid names: p1, p2": for a hint.
 std::string names_of(const config::Config& config, bool witnesses);
 

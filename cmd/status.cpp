@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "agent/journal_writer.hpp"
+#include "commands/health_wait.hpp"
 #include "exit.hpp"
 #include "failover/alerts.hpp"
 #include "monitor/host_watch.hpp"
@@ -150,6 +151,7 @@ struct StatusFlags {
     bool watch = false;
     bool plugin = false;
     bool inventory = false;
+    bool waits = false;
 };
 
 // The exit codes of monitoring plugins: 0 fine, 1 warning, 2 critical, 3 unknown.
@@ -213,9 +215,25 @@ Result<int> keep_showing(const config::Config& config, const StatusFlags& flags,
     return last;
 }
 
+// --timeout is the limit of the wait here.
+Result<int> show_when_healthy(const StatusFlags& flags, const Options& options) {
+    const auto timeout = options.deadline(std::chrono::minutes{5});
+    if (!timeout) return fail(timeout.error());
+    const auto config = options.configuration_to_connect();
+    if (!config) return fail(config.error());
+
+    const auto waited = commands::wait_for_health(*config, *timeout, flags.inventory, progress(options));
+    auto code = show(waited.view, waited.policy, flags, options);
+    if (!code || *code != done || waited.obstacle.empty()) return code;
+    return fail(ErrorCode::timeout, "the cluster is not ready yet: " + waited.obstacle);
+}
+
 Result<int> run(const StatusFlags& flags, const Options& options) {
     if (flags.saved && flags.watch)
         return fail(ErrorCode::usage, "--view and --watch cannot be used together", "omit --watch");
+    if (flags.waits && (flags.saved || flags.watch))
+        return fail(ErrorCode::usage, "--wait cannot be used with --view or --watch", "omit one of them");
+    if (flags.waits) return show_when_healthy(flags, options);
     if (flags.saved) {
         const auto saved = read_saved(*flags.saved, options);
         if (!saved) return fail(saved.error());
@@ -239,6 +257,7 @@ Command add_status(CLI::App& app, Options& options) {
     auto flags = std::make_shared<StatusFlags>();
     command->add_option("--view", flags->saved, "Assess a saved view; - is standard input")->type_name("FILE");
     command->add_flag("-w,--watch", flags->watch, "Refresh every scan_period: a live screen at a terminal");
+    command->add_flag("--wait", flags->waits, "Wait until the cluster is healthy, up to --timeout (default: 5m)");
     command->add_flag("-i,--inventory", flags->inventory,
                       "Include sizes of databases, pg_wal and replication slots (slower)");
     command->add_flag("--plugin", flags->plugin, "Use the output and exit codes of Nagios plugins (0, 1, 2, 3)");

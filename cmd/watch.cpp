@@ -20,7 +20,7 @@ Result<int> watch(const Options& options, const WatchFlags& flags) {
     const auto config = options.configuration(true);
     if (!config) return fail(config.error());
     // postgres.run_as asks for an agent that stays root.
-    if (!config->server.run_as.empty())
+    if (config->sources.given.contains("postgres.run_as") && !config->server.run_as.empty())
         use_server_passwords(*config);
     else if (const auto switched = act_as_agent_user(*config); !switched)
         return fail(switched.error());

@@ -1,0 +1,94 @@
+// operation: shows, follows or cancels the planned operation.
+#include <fmt/format.h>
+
+#include "exit.hpp"
+#include "output/human.hpp"
+#include "output/units.hpp"
+#include "planned.hpp"
+
+namespace pgcm::cmd {
+namespace {
+
+using commands::OperationState;
+using commands::PlannedOperation;
+
+std::string state_in_words(const PlannedOperation& operation) {
+    if (!operation.is_active()) return std::string{pgcm::name_of(operation.state)};
+    if (operation.is_cancelled) return "cancelled, after its running step";
+    if (operation.not_before && !operation.has_begun()) return "scheduled for " + output::time(*operation.not_before);
+    return "in progress";
+}
+
+Result<int> print_operation(const PlannedOperation& operation, bool dry_run, const Options& options) {
+    if (!options.for_people()) return print(commands::operation_text(operation, 2));
+    const auto title = fmt::format("{}, by {}: {}", operation.title, operation.by, state_in_words(operation));
+    return print(output::operation_text(title, operation.report(dry_run), {}, options.style()));
+}
+
+Result<int> show_operation(bool waits, const Options& options) {
+    const auto config = configuration_to_change(options, false);
+    if (!config) return fail(config.error());
+    commands::BlockingCluster cluster{*config};
+    cluster.wait_until(waits ? config->command_timeout : 0ms,
+                       [&](const View&) { return cluster.primary().has_value(); });
+    const auto stored =
+        cluster.primary().and_then([&](const NodeName& primary) { return read_operation(cluster, primary); });
+    if (!stored) return fail(stored.error());
+    if (!*stored)
+        return print(options.for_people() ? "no operation" : R"({"state":"none","schema":"pgcm.planned_operation/1"})");
+
+    const auto& operation = **stored;
+    if (!waits) return print_operation(operation, false, options);
+    const auto patience = operation.is_of_upgrade() ? no_deadline : 0ms;
+    const auto ended =
+        follow_operation(cluster, operation.id, {progress(options), patience}).and_then(commands::outcome_of);
+    return tell_operation(ended, false, options);
+}
+
+}  // namespace
+
+Result<int> tell_operation(const Result<PlannedOperation>& operation, bool dry_run, const Options& options) {
+    if (!operation) return fail(operation.error());
+    return tell(commands::CommandResult{{}, {}, operation->title, operation->report(dry_run)}, options);
+}
+
+Result<int> run_planned(commands::BlockingCluster& cluster, const Result<PlannedOperation>& planned,
+                        const ChangeOptions& flags, const Options& options) {
+    if (!planned || planned->steps.empty()) return tell_operation(planned, flags.dry_run, options);
+    if (flags.dry_run && planned->not_before) return print_operation(*planned, true, options);
+    if (flags.dry_run) return tell_operation(planned, true, options);
+
+    auto plan =
+        planned->not_before ? "At " + output::time(*planned->not_before) + ", the agents will:" : "The agents will:";
+    for (const auto& step : planned->steps) plan += "\n  " + output::printable(step.what);
+    if (const auto agreed = flags.asks ? flags.confirm(options, plan) : Result<void>{}; !agreed)
+        return fail(agreed.error());
+
+    const auto operation = run_operation(cluster, *planned, {progress(options)});
+    if (operation && operation->is_active()) return print_operation(*operation, false, options);
+    return tell_operation(operation, false, options);
+}
+
+Result<int> cancel_planned(const ChangeOptions& flags, const Options& options,
+                           std::optional<commands::OperationKind> only_kind) {
+    const auto config = configuration_to_change(options, false);
+    if (!config) return fail(config.error());
+    commands::BlockingCluster cluster{*config};
+    const auto cancelled = cancel_operation(cluster, flags.dry_run, only_kind);
+    if (!cancelled) return fail(cancelled.error());
+    return print_operation(*cancelled, flags.dry_run, options);
+}
+
+Command add_operation(CLI::App& app, Options& options) {
+    auto* command = app.add_subcommand("operation", "Show, wait for or cancel the work that the agents carry out");
+    auto waits = std::make_shared<bool>(false);
+    auto cancels = std::make_shared<bool>(false);
+    auto flags = std::make_shared<ChangeOptions>();
+    auto* wait = command->add_flag("--wait", *waits, "Report its progress until it ends");
+    command->add_flag("--cancel", *cancels, "End it after the running step")->excludes(wait);
+    flags->add_to(*command, false);
+    return {command,
+            [=, &options] { return *cancels ? cancel_planned(*flags, options) : show_operation(*waits, options); }};
+}
+
+}  // namespace pgcm::cmd

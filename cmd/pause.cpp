@@ -1,0 +1,72 @@
+// pause and resume: of automatic failover, or of one node.
+#include "commands/planned/plans.hpp"
+#include "config/values.hpp"
+#include "planned.hpp"
+
+namespace pgcm::cmd {
+namespace {
+
+struct PauseArguments {
+    commands::PauseRequest request;
+    std::optional<std::string> node, lasts;
+    ChangeOptions flags;
+};
+
+Result<int> pause_node(const config::Config& config, const PauseArguments& arguments, const Options& options) {
+    const auto node = node_named(*arguments.node, config);
+    if (!node) return fail(node.error());
+    if (!arguments.request.ends) {
+        if (!config::is_utf8(arguments.request.why)) return fail(ErrorCode::usage, "--why is not UTF-8");
+        commands::BlockingCluster cluster{config};
+        return run_planned(cluster, plan_maintenance(cluster, *node, arguments.request.why), arguments.flags, options);
+    }
+
+    commands::CommandResult resumed{{}, {}, "resume " + node->str(), {"resume", arguments.flags.dry_run, {}}};
+    if (config.find(*node)->maintenance.empty()) return tell(resumed, options);
+    const auto changed = commands::change_members(
+        config,
+        {.alters = {{*node, {"maintenance="}}}, .dry_run = arguments.flags.dry_run, .progress = progress(options)});
+    if (!changed) return fail(changed.error());
+    resumed.report.steps = changed->report.steps;
+    return tell(resumed, options);
+}
+
+Result<int> pause(const PauseArguments& arguments, const Options& options) {
+    auto request = arguments.request;
+    if (arguments.lasts) {
+        if (arguments.node)
+            return fail(ErrorCode::usage, "--for cannot be used with a node",
+                        "end its maintenance with `pgcm resume NODE`");
+        const auto duration = duration_of("--for", *arguments.lasts);
+        if (!duration) return fail(duration.error());
+        request.lasts = *duration;
+    }
+    const auto config = configuration_to_change(options, false);
+    if (!config) return fail(config.error());
+    if (arguments.node) return pause_node(*config, arguments, options);
+    request.dry_run = arguments.flags.dry_run;
+    return tell(commands::pause(*config, request), options);
+}
+
+}  // namespace
+
+Command add_pause(CLI::App& app, Options& options) {
+    auto* command = app.add_subcommand("pause", "Pause automatic failover, or take one node out for maintenance");
+    auto arguments = std::make_shared<PauseArguments>();
+    command->add_option("node", arguments->node, "Only this node; failover stays on")->type_name("NODE");
+    command->add_option("--why", arguments->request.why, "Reason, shown by pgcm status")->type_name("TEXT");
+    command->add_option("--for", arguments->lasts, "End the pause after this time, e.g. 30m")->type_name("DURATION");
+    arguments->flags.add_to(*command, false);
+    return {command, [=, &options] { return pause(*arguments, options); }};
+}
+
+Command add_resume(CLI::App& app, Options& options) {
+    auto* command = app.add_subcommand("resume", "Resume automatic failover, or end the maintenance of a node");
+    auto arguments = std::make_shared<PauseArguments>();
+    arguments->request.ends = true;
+    command->add_option("node", arguments->node, "The node in maintenance")->type_name("NODE");
+    arguments->flags.add_to(*command, false);
+    return {command, [=, &options] { return pause(*arguments, options); }};
+}
+
+}  // namespace pgcm::cmd

@@ -1,0 +1,16 @@
+#pragma once
+// What the commands with a planned operation share.
+#include "commands/planned/follow.hpp"
+#include "options.hpp"
+
+namespace pgcm::cmd {
+
+Result<int> tell_operation(const Result<commands::PlannedOperation>& operation, bool dry_run, const Options& options);
+
+// Shows the plan and asks, submits the operation, and reports its progress until it ends.
+Result<int> run_planned(commands::BlockingCluster& cluster, const Result<commands::PlannedOperation>& planned,
+                        const ChangeOptions& flags, const Options& options);
+Result<int> cancel_planned(const ChangeOptions& flags, const Options& options,
+                           std::optional<commands::OperationKind> only_kind = {});
+
+}  // namespace pgcm::cmd

@@ -1,0 +1,15 @@
+#pragma once
+// Gives the new version the old one's configuration files.
+#include "upgrade/record.hpp"
+
+namespace pgcm::upgrade {
+
+// Copies them with the new paths and `settings`, and comments out the parameters that the new version lacks, whose
+// names it returns. Can be repeated. Error: the new version rejects the result.
+Result<std::vector<std::string>> carry_over_configuration(const Copy& from, const Copy& to,
+                                                          const server::Parameters& settings);
+
+// The text of one such file.
+std::string with_new_paths(const std::string& text, const Copy& from, const Copy& to);
+
+}  // namespace pgcm::upgrade

@@ -1,0 +1,313 @@
+#include "upgrade/command.hpp"
+
+#include <fmt/format.h>
+
+#include "agent/pooler/pause.hpp"
+#include "commands/planned/follow.hpp"
+#include "os/effective_user.hpp"
+#include "output/units.hpp"
+#include "upgrade/order_client.hpp"
+#include "upgrade/steps.hpp"
+
+namespace pgcm::upgrade {
+namespace {
+
+// Of one step. The agents go on after it.
+constexpr milliseconds upgrade_patience = std::chrono::hours{12};
+
+milliseconds time_to_copy(std::uint64_t bytes, std::uint64_t bytes_per_second) {
+    return milliseconds{static_cast<std::int64_t>(bytes / std::max<std::uint64_t>(bytes_per_second / 1000, 1))};
+}
+
+// pg_upgrade takes about twice as long for the schema as its check. Clones share a network of 1 Gbit/s.
+void estimate_downtime(UpgradeCheck& check, const Survey& survey, const Policy& policy) {
+    constexpr std::uint64_t network_bytes_per_second = 110'000'000;
+    constexpr milliseconds stop_and_start = 2s;
+    std::uint64_t bytes = 0;
+    for (const auto& [location, size] : survey.bytes) bytes += size;
+
+    milliseconds elapsed{0};
+    const int awaited = policy.sync_strict ? policy.synchronous_standbys() : 0;
+    for (int place = 0; auto& node : check.nodes) {
+        const auto speed = node.is_primary ? node.write_bytes_per_second
+                                           : std::min(node.write_bytes_per_second, network_bytes_per_second);
+        elapsed += stop_and_start + 2 * milliseconds{node.schema_check_ms} + time_to_copy(bytes, speed);
+        node.downtime_ms = elapsed.count();
+        if (place++ <= awaited) check.without_writes = elapsed;
+    }
+    check.without_failover = elapsed + stop_and_start;
+
+    if (policy.sync_mode == SyncMode::off)
+        check.durability = "follow your synchronous_standby_names, which is carried over";
+    else if (policy.sync_strict)
+        check.durability =
+            "wait for a cloned standby, so none can be lost; with sync.strict = false they would resume after " +
+            output::duration(milliseconds{check.nodes.front().downtime_ms});
+    else
+        check.durability = "are on the primary alone until a standby is cloned, as whenever the standbys are down";
+}
+
+class UpgradeCommand {
+  public:
+    UpgradeCommand(const config::Config& config, CommandOptions options)
+        : cluster_(config), options_(std::move(options)), agents_(cluster_) {}
+
+    Result<UpgradeCheck> check(const Target& target) {
+        if (auto ready = check_cluster(true); !ready) return fail(ready.error());
+        const int version = cluster_.view().find(primary_)->server_version.value_or(0) / 10000;
+        if (target.version <= version)
+            return fail(ErrorCode::usage,
+                        fmt::format("--to {}: the cluster runs PostgreSQL {}", target.version, version),
+                        "name a later major version; `pgcm upgrade --rollback` undoes an unfinished upgrade");
+
+        if (auto opened = agents_.open(nodes_); !opened) return fail(opened.error());
+        const auto survey = agents_.send(primary_, Order::survey, {{"target", target}});
+        if (!survey) return fail(survey.error());
+
+        UpgradeCheck result{version, target.version, primary_, {}, {}, {}, {}};
+        for (const auto& node : nodes_) {
+            const auto began = cluster_.clock().now();
+            const auto what = fmt::format("check {} for PostgreSQL {}", node.str(), target.version);
+            report(commands::step_of("check", what, StepState::running, ""));
+            const auto answer = agents_.send(node, Order::check,
+                                             {{"target", target}, {"survey", *survey}, {"primary", node == primary_}});
+            if (!answer) return fail(answer.error());
+            const auto& checked = result.nodes.emplace_back(answer->get<NodeCheck>());
+            report(commands::step_of("check", what, checked.problems.empty() ? StepState::done : StepState::failed, "",
+                                     to_ms(cluster_.clock().now() - began)));
+        }
+        estimate_downtime(result, survey->get<Survey>(), config().policy);
+        return result;
+    }
+
+    Result<PlannedOperation> upgrade(const Target& target) {
+        const auto checked = check(target);
+        if (!checked) return fail(checked.error());
+        if (const auto problem = checked->first_problem()) return fail(*problem);
+
+        auto operation = commands::new_operation(OperationKind::upgrade, fmt::format("upgrade to {}", target.version));
+        operation.steps = upgrade_steps(primary_, checked->old_version, target.version);
+        return carry_out(operation, target,
+                         check_text(*checked, {}) + "The old copy stays on each node until `pgcm upgrade --finish`.");
+    }
+
+    Result<PlannedOperation> roll_back() {
+        if (is_worker_needed(config().state_dir)) return roll_back_running_upgrade();
+        const auto states = read_states(true);
+        if (!states) return fail(states.error());
+        for (const auto& [node, state] : *states) {
+            const bool can_return =
+                !state.is_null() && state.at("version") == state.at("new_version") && state.at("has_unused_copy");
+            if (!can_return)
+                return fail(ErrorCode::refused,
+                            fmt::format("cannot roll back: {} has no copy from before an upgrade", node.str()),
+                            "a rollback works until `pgcm upgrade --finish`; remove a node that has joined since");
+        }
+
+        const auto& state = states->at(primary_);
+        const int old_version = state.at("old_version");
+        const auto writes = agents_.send(primary_, Order::writes);
+        if (!writes) return fail(writes.error());
+        auto operation = commands::new_operation(OperationKind::rollback, fmt::format("rollback to {}", old_version));
+        operation.steps = rollback_steps(primary_, old_version, state.at("new_version"));
+        const bool was_promoted = cluster_.view().find(primary_)->timeline != Timeline{1};
+        return carry_out(
+            operation, {},
+            loss_text(parse_time(state.at("stopped_at").get<std::string>())) +
+                fmt::format(" So far, the statistics of {} count {}{}.", primary_.str(), writes->get<std::string>(),
+                            was_promoted ? ", without those of earlier primaries" : ""));
+    }
+
+    Result<PlannedOperation> finish() {
+        const auto states = read_states(false);
+        if (!states) return fail(states.error());
+        std::string directories;
+        for (const auto& [node, state] : *states)
+            if (!state.is_null())
+                directories += fmt::format("\n  {}: {}", node.str(), state.at("unused_data_dir").get<std::string>());
+        if (directories.empty())
+            return fail(ErrorCode::refused, "there is no upgrade to finish", "pgcm upgrade --to VERSION");
+
+        auto operation = commands::new_operation(OperationKind::finish_upgrade, "end of the upgrade");
+        operation.steps = finish_steps(config(), primary_);
+        return carry_out(operation, {},
+                         "These copies will be deleted, and no rollback is possible afterwards:" + directories);
+    }
+
+    Result<PlannedOperation> abandon(bool to_old_version) {
+        const auto record = running_record();
+        if (!record) return fail(record.error());
+        auto operation =
+            commands::new_operation(record->operation.kind, "abandon the upgrade on " + config().local->str());
+        auto& step = operation.steps.emplace_back(commands::PlannedStep{
+            commands::PlannedStepKind::release, "start the server as a standby, and release the agent"});
+
+        const auto& coordinator = *cluster_.probe().find(record->coordinator);
+        if (record->coordinator != config().local && accepts_as(Role::primary, coordinator))
+            return fail(ErrorCode::refused, record->coordinator.str() + " is running, and continues the upgrade",
+                        "to stop it, run `pgcm upgrade --rollback` on that host");
+        auto plan =
+            fmt::format("This host leaves the upgrade. You guarantee that {} stays down until it has done the same.",
+                        record->coordinator.str());
+        if (record->coordinator == config().local)
+            plan = "This host leaves the upgrade, and its server starts as a standby.";
+        if (to_old_version && record->has_new_data) plan += " " + loss_text(record->stopped_at);
+        if (auto agreed = options_.agree(plan); !agreed) return fail(agreed.error());
+        if (options_.dry_run) return operation;
+
+        step.begin(cluster_.clock().wall());
+        const auto ended = ask_local_worker(to_old_version ? LocalRequest::abandon_to_old : LocalRequest::abandon);
+        if (!ended) return fail(ended.error());
+        step.end("", cluster_.clock().wall());
+        report(step.report());
+        return operation;
+    }
+
+  private:
+    using States = std::map<NodeName, nlohmann::json>;
+    const config::Config& config() const { return cluster_.config(); }
+
+    void report(const Step& step) const {
+        if (options_.progress) options_.progress(step);
+    }
+
+    static std::string loss_text(const std::optional<WallTime>& since) {
+        return fmt::format("ALL WRITES SINCE {} WILL BE LOST, including changes of the schema, roles and settings.",
+                           since ? output::time(*since) : "THE UPGRADE");
+    }
+
+    Result<void> check_cluster(bool stops_primary) {
+        if (!has_unix_users()) return fail(ErrorCode::usage, "this command is not supported on Windows");
+        const auto& view = cluster_.probe();
+        auto ready = commands::check_agents_can_operate(cluster_);
+        if (!ready) return ready;
+        primary_ = cluster_.primary().value();
+
+        nodes_ = {primary_};
+        for (const auto* node : view.servers()) {
+            if (node->node == primary_) continue;
+            if (!accepts_as(Role::standby, *node) || !has_session(*node, agent_session(node->node)))
+                return fail(ErrorCode::refused,
+                            fmt::format("the server or the agent of {} is not running, and all nodes take part",
+                                        node->node.str()),
+                            "start it, or remove the node; see `pgcm status`");
+            nodes_.push_back(node->node);
+        }
+        return stops_primary ? cluster_.run(agent::check_poolers(config())) : Result<void>{};
+    }
+
+    Result<States> read_states(bool stops_primary) {
+        // The workers of the last operation end a moment after it.
+        cluster_.wait_until(5s, [](const View& view) {
+            return std::ranges::all_of(
+                view.servers(), [](const Observation* node) { return has_session(*node, agent_session(node->node)); });
+        });
+        const auto ready = check_cluster(stops_primary).and_then([this] { return agents_.open(nodes_); });
+        if (!ready) return fail(ready.error());
+
+        States states;
+        for (const auto& node : nodes_) {
+            const auto state = agents_.send(node, Order::state);
+            if (!state) return fail(state.error());
+            states[node] = *state;
+        }
+        return states;
+    }
+
+    Result<PlannedOperation> carry_out(const PlannedOperation& operation, const Target& target,
+                                       const std::string& plan) {
+        if (auto agreed = options_.agree(plan); !agreed) return fail(agreed.error());
+        if (options_.dry_run) return operation;
+
+        // The coordinator needs the other agents, and each serves one client.
+        for (const auto& node : nodes_)
+            if (node != primary_) agents_.close(node);
+        const auto begun = agents_.send(primary_, Order::begin, begin_arguments(operation, primary_, target));
+        agents_.close(primary_);
+        if (!begun) return fail(begun.error());
+        return commands::follow_operation(cluster_, operation.id, {options_.progress, upgrade_patience})
+            .and_then(commands::outcome_of);
+    }
+
+    Result<UpgradeRecord> running_record() const {
+        const auto record = load_record(config().state_dir);
+        if (!record) return fail(record.error());
+        if (!*record || !config().local || !is_worker_needed(config().state_dir))
+            return fail(ErrorCode::refused, "no upgrade is in progress on this host", "pgcm operation");
+        return **record;
+    }
+
+    Result<void> ask_local_worker(LocalRequest request) {
+        if (auto written = write_request(config().state_dir, request); !written) return written;
+        const auto timeout = 10 * config().command_timeout;
+        if (cluster_.wait_until(timeout, [this](const View&) { return !is_worker_needed(config().state_dir); }))
+            return {};
+        return fail(ErrorCode::timeout,
+                    fmt::format("the worker has not ended within {}; the request stands", output::duration(timeout)),
+                    "check that pgcm-watch runs, and see " + config().state_dir + "/worker.log");
+    }
+
+    // The agents are held, so the request goes to the worker on this host.
+    Result<PlannedOperation> roll_back_running_upgrade() {
+        const auto record = running_record();
+        if (!record) return fail(record.error());
+        if (record->coordinator != config().local)
+            return fail(
+                ErrorCode::refused, "the upgrade is in progress, and " + record->coordinator.str() + " coordinates it",
+                "run this on that host; if it is lost, run `pgcm upgrade --rollback --abandon` on each other one");
+        if (record->operation.kind != OperationKind::upgrade || record->is_released)
+            return fail(ErrorCode::busy, record->operation.title + " is about to end", "pgcm operation --wait");
+
+        auto operation =
+            commands::new_operation(OperationKind::rollback, fmt::format("rollback to {}", record->old_copy.version));
+        operation.steps = return_steps(record->coordinator, record->old_copy.version, record->is_committed);
+        const auto plan = record->has_new_data
+                              ? loss_text(record->stopped_at)
+                              : "The new version has not started yet; writes that it takes from now on are lost.";
+        if (auto agreed = options_.agree(plan); !agreed) return fail(agreed.error());
+        if (options_.dry_run) return operation;
+
+        if (auto written = write_request(config().state_dir, LocalRequest::rollback); !written)
+            return fail(written.error());
+        auto ended = commands::follow_operation(cluster_, record->operation.id, {options_.progress, upgrade_patience});
+        if (ended && ended->state == commands::OperationState::done)
+            return fail("the upgrade was complete before the rollback began", "pgcm upgrade --rollback");
+        return ended.map([&](PlannedOperation returned) {
+            returned.title = operation.title;
+            return returned;
+        });
+    }
+
+    commands::BlockingCluster cluster_;
+    CommandOptions options_;
+    OrderClient agents_;
+    NodeName primary_;
+    std::vector<NodeName> nodes_;  // the primary first
+};
+
+}  // namespace
+
+Result<UpgradeCheck> check_upgrade(const config::Config& config, const Target& target,
+                                   const commands::Progress& progress) {
+    return UpgradeCommand{config, {.progress = progress}}.check(target);
+}
+
+Result<PlannedOperation> run_upgrade(const config::Config& config, const Target& target,
+                                     const CommandOptions& options) {
+    return UpgradeCommand{config, options}.upgrade(target);
+}
+
+Result<PlannedOperation> roll_back(const config::Config& config, const CommandOptions& options) {
+    return UpgradeCommand{config, options}.roll_back();
+}
+
+Result<PlannedOperation> finish_upgrade(const config::Config& config, const CommandOptions& options) {
+    return UpgradeCommand{config, options}.finish();
+}
+
+Result<PlannedOperation> abandon_upgrade(const config::Config& config, bool to_old_version,
+                                         const CommandOptions& options) {
+    return UpgradeCommand{config, options}.abandon(to_old_version);
+}
+
+}  // namespace pgcm::upgrade

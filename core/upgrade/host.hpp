@@ -1,0 +1,56 @@
+#pragma once
+// The two copies of this host during an upgrade, and its agent. Each function blocks and can be repeated.
+#include "os/lock.hpp"
+#include "server/local_server.hpp"
+#include "upgrade/record.hpp"
+
+namespace pgcm::upgrade {
+
+// The application_name by which a node shows on the coordinator's server that its agent is held.
+std::string held_session(const NodeName& node);
+// That by which the coordinator shows that the other nodes may follow its server.
+inline constexpr std::string_view serving_session = "pgcm-upgrade-serving";
+
+class UpgradeHost {
+  public:
+    UpgradeHost(config::Config config, UpgradeRecord record) : config_(std::move(config)), record_(std::move(record)) {}
+
+    const config::Config& config() const { return config_; }  // with the paths of current()
+    UpgradeRecord& record() { return record_; }
+    Result<void> save() const { return store_record(config_.state_dir, record_); }
+
+    // The copy that the agent would run, and the other one.
+    const Copy& current() const;
+    const Copy& unused() const;
+    bool is_running(const Copy& copy) const;
+    bool is_standby(const Copy& copy) const;
+    Result<void> stop(const Copy& copy, server::StopMode mode) const;
+    // Of current(). With `as_is` false, as a standby without an upstream.
+    Result<void> start(bool as_is) const;
+    // Stops the other copy. The agent's state belongs to that copy, and is deleted.
+    Result<void> select(const Copy& copy);
+    // Error: refused, for current().
+    Result<void> remove(const Copy& copy) const;
+    // Returns what it has done, in words.
+    Result<std::string> remove_unused_copy() const;
+    // Deletes the record of an interrupted or failed clone.
+    Result<void> forget_rejoin() const;
+
+    // Returns when the agent only observes, or does not run.
+    Result<void> hold_agent();
+    Result<void> release_agent();
+    // Ends the worker's part. The record stays only if there are two copies with data.
+    Result<void> end_operation();
+    // Leaves the cluster to the agents, with a copy that starts as a standby.
+    Result<void> abandon(LocalRequest request);
+
+  private:
+    config::Config config_of(const Copy& copy) const;
+    bool has_one_copy() const { return record_.old_copy.paths.data_dir == record_.new_copy.paths.data_dir; }
+
+    config::Config config_;
+    UpgradeRecord record_;
+    std::optional<FileLock> watch_lock_;
+};
+
+}  // namespace pgcm::upgrade

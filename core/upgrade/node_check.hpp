@@ -1,0 +1,26 @@
+#pragma once
+// Whether this host is ready for the upgrade. It tries the new version on an empty scratch directory, which it removes.
+#include "upgrade/survey.hpp"
+
+namespace pgcm::upgrade {
+
+struct NodeCheck {
+    std::string node;
+    bool is_primary = false;
+    std::string bin_dir{}, data_dir{};  // of the new copy
+    std::uint64_t free_bytes = 0, needed_bytes = 0;
+    std::uint64_t write_bytes_per_second = 0;
+    std::int64_t schema_check_ms = 0;  // of pg_upgrade --check
+    std::vector<std::string> extensions{}, missing_extensions{};
+    std::vector<std::string> slots{};  // that are not a node's, each with what becomes of it
+    std::vector<std::string> dropped_settings{}, warnings{};
+    std::vector<Error> problems{};
+    std::int64_t downtime_ms = 0;  // expected, until its server is back; the command fills it in
+};
+
+void to_json(nlohmann::json& json, const NodeCheck& check);
+void from_json(const nlohmann::json& json, NodeCheck& check);
+
+NodeCheck check_node(const config::Config& config, const Target& target, const Survey& survey, bool is_primary);
+
+}  // namespace pgcm::upgrade

@@ -1,0 +1,159 @@
+#include "upgrade/primary.hpp"
+
+#include <fmt/format.h>
+
+#include "agent/local_node.hpp"
+#include "agent/state_store.hpp"
+#include "bootstrap/sql.hpp"
+#include "failover/membership/members.hpp"
+#include "model/sync_set.hpp"
+#include "postgres/role_settings.hpp"
+#include "upgrade/survey.hpp"
+
+namespace pgcm::upgrade {
+
+HeldPrimary::HeldPrimary(UpgradeHost& host, commands::BlockingCluster& cluster)
+    : host_(host), cluster_(cluster), serving_(host.config(), serving_session) {}
+
+std::string HeldPrimary::unheld_nodes() const {
+    std::string names;
+    for (const auto& node : host_.config().nodes)
+        if (node.name != local().node && !has_session(local(), held_session(node.name)))
+            names += (names.empty() ? "" : ", ") + node.name.str();
+    return names;
+}
+
+// An operator who gave this host up has let the other agents elect a primary.
+Result<void> HeldPrimary::run_server(bool as_is) {
+    if (!host_.is_running(host_.current())) {
+        for (const auto* other : cluster_.probe().servers())
+            if (other != &local() &&
+                (accepts_as(Role::primary, *other) || has_session(*other, agent_session(other->node))))
+                return fail(ErrorCode::refused, other->node.str() + " has left the upgrade, so this server stays down",
+                            "on this host: pgcm upgrade --abandon");
+        if (auto started = host_.start(as_is); !started) return started;
+    }
+
+    const auto has_answered = [this](const View&) {
+        return local().reach == Reach::accepting || !host_.is_running(host_.current());
+    };
+    cluster_.wait_until(host_.config().policy.primary_start_timeout, has_answered);
+    if (local().reach == Reach::accepting) return {};
+    return fail(fmt::format("PostgreSQL {} does not accept connections: {}", host_.current().version, local().message),
+                "see the server log");
+}
+
+Result<void> HeldPrimary::shut_down_cleanly() {
+    const auto& copy = host_.current();
+    const auto control_data = [&] { return server::read_control_data(copy.paths.bin_dir, copy.paths.data_dir); };
+    auto done = host_.stop(copy, server::StopMode::clean);
+    if (!done) return done;
+
+    const auto have_all_wal = [&](const View& view) {
+        const auto control = control_data();
+        return control && control->shut_down() && std::ranges::all_of(view.nodes, [&](const Observation& node) {
+                   return &node == &local() || position(node) > control->checkpoint;
+               });
+    };
+    if (cluster_.wait_until(2s, have_all_wal)) return {};
+
+    // After a crash, or after the starts of an interrupted pg_upgrade.
+    done = run_server(true);
+    if (!done) return done;
+    cluster_.wait_until(host_.config().policy.follow_check_after, [this](const View& view) {
+        return std::ranges::all_of(view.nodes, [&](const Observation& node) {
+            return &node == &local() || streams(node, local(), host_.config().policy);
+        });
+    });
+    done = host_.stop(copy, server::StopMode::clean);
+    if (!done || cluster_.wait_until(2s, have_all_wal)) return done;
+    return fail("a standby has not received the last WAL, so its copy could not be used for a rollback", "pgcm status");
+}
+
+Result<void> HeldPrimary::promote() {
+    agent::LocalNode node{host_.config(), cluster_.clock(), false, {}};
+    auto site = node.site(cluster_.resolver());
+    const auto promoted =
+        cluster_.run(server::promote(site, {node.peer_slots(true), {}, agent::promotion_id(), host_.record().term}));
+    cluster_.probe();
+    return promoted.map([](const OperationReport&) {});
+}
+
+Result<void> HeldPrimary::adapt_catalog(const Copy& copy) {
+    const auto& config = host_.config();
+    // Newer versions need more grants.
+    if (&copy == &host_.record().new_copy) {
+        const auto variable = config.dbname == "pgcm" ? "" : "\\set dbname " + bootstrap::literal(config.dbname) + "\n";
+        auto granted = running_server(copy).and_then([&](const bootstrap::HostServer& server) {
+            return bootstrap::run_psql_script(server, variable + std::string{bootstrap::roles_sql});
+        });
+        if (!granted) return granted;
+    }
+
+    // pg_upgrade begins at timeline 1, and the old copy lacks the changes of the membership since the upgrade.
+    std::string sql = "SELECT 1";
+    if (const auto& mark = local().mark; mark && local().timeline && mark->timeline != *local().timeline) {
+        const PromotionMark fresh{agent::promotion_id(), *local().timeline, host_.record().term};
+        sql += ";" + postgres::keep_setting(postgres::mark_setting,
+                                            postgres::mark_text(fresh, local().written.value_or(Lsn{})));
+    }
+    if (const auto members = config::kept_members(config.state_dir, config.cluster);
+        members && members->edition > local().members)
+        sql += ";" + postgres::keep_setting(postgres::members_setting, config::setting_text(*members));
+    return cluster_.query(local().node, sql).map([](const postgres::Table&) {});
+}
+
+Result<void> HeldPrimary::start(const Copy& copy) {
+    auto& record = host_.record();
+    const auto& policy = host_.config().policy;
+    const bool is_new = &copy == &record.new_copy;
+    const bool is_first_start = is_new && !record.has_new_data;
+
+    // The agent would do the same after sync.degrade_after.
+    Result<void> done;
+    if (is_first_start && !policy.sync_strict && policy.sync_mode != SyncMode::off)
+        done = server::set_parameters(copy.paths.data_dir, {{"synchronous_standby_names", ""}});
+    if (done) done = host_.select(copy);
+    if (done) done = host_.stop(host_.unused(), server::StopMode::immediate);
+    if (!done) return done;
+
+    // From its first connection on, the new copy may have commits that a return to the old one would lose.
+    if (is_first_start) {
+        record.has_new_data = true;
+        done = host_.save().and_then([this] { return host_.start(true); });
+        if (!done && !host_.is_running(copy)) record.has_new_data = false;
+    }
+    if (done) done = run_server(!host_.is_standby(copy));
+    if (done && local().role == Role::standby) done = promote();
+    return done.and_then([&] { return adapt_catalog(copy); });
+}
+
+Result<void> HeldPrimary::keep_serving() {
+    if (!host_.is_running(host_.current()))
+        if (auto running = run_server(true); !running) return running;
+    return serving_.query(*host_.config().local, "SELECT 1").map([](const postgres::Table&) {});
+}
+
+bool HeldPrimary::can_commit() const {
+    if (!accepts_as(Role::primary, local())) return false;
+    const auto names = read_sync_names(local().synchronous_standby_names.value_or(""));
+    const auto confirms = [](const Replica& one) { return one.sync_state == "sync" || one.sync_state == "quorum"; };
+    return !names || std::ranges::count_if(local().replicas.value_or(std::vector<Replica>{}), confirms) >= names->count;
+}
+
+Result<void> HeldPrimary::write_first_lease() {
+    const auto& config = host_.config();
+    if (config.policy.quorum != Quorum::majority) return {};
+    if (!cluster_.wait_until(2s, [this](const View&) { return unheld_nodes().empty(); })) return {};
+
+    const auto postmaster = server::read_postmaster_file(config.server.data_dir);
+    if (!postmaster || !*postmaster) return {};
+    auto view = cluster_.view();
+    view.host.emplace().postmaster_pid = (*postmaster)->pid;
+    auto lease = failover::initial_lease(view, State{}, config.policy);
+    if (!lease) return {};
+    lease->term = std::max(lease->term, host_.record().term + 1);
+    return agent::store_lease_file(config.state_dir, agent::lease_document({*lease}, boot_id()));
+}
+
+}  // namespace pgcm::upgrade

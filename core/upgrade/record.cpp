@@ -1,0 +1,111 @@
+#include "upgrade/record.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "agent/workers.hpp"
+#include "os/files.hpp"
+
+namespace pgcm::upgrade {
+namespace {
+
+using nlohmann::json;
+
+std::string record_path(const std::string& state_dir) {
+    return state_dir + "/upgrade.json";
+}
+
+std::string request_path(const std::string& state_dir) {
+    return state_dir + "/upgrade.request";
+}
+
+json copy_json(const Copy& copy) {
+    return {{"version", copy.version},
+            {"data_dir", copy.paths.data_dir},
+            {"bin_dir", copy.paths.bin_dir},
+            {"config_file", copy.paths.config_file}};
+}
+
+Copy read_copy(const json& value) {
+    return {value.at("version"), {value.at("data_dir"), value.at("bin_dir"), value.at("config_file")}};
+}
+
+}  // namespace
+
+void to_json(json& document, const Target& target) {
+    document = {{"version", target.version}, {"bin_dir", target.bin_dir}, {"settings", target.settings}};
+}
+
+void from_json(const json& document, Target& target) {
+    target = {document.at("version"), document.at("bin_dir"), document.at("settings").get<server::Parameters>()};
+}
+
+Result<std::optional<UpgradeRecord>> load_record(const std::string& state_dir) try {
+    const auto text = read_file(record_path(state_dir));
+    if (!text) return fail(text.error());
+    if (!*text) return std::nullopt;
+
+    const auto document = json::parse(**text);
+    const auto node = [&](const char* key) { return NodeName::make(document.at(key).get<std::string>()).value(); };
+    return UpgradeRecord{read_copy(document.at("old")),
+                         read_copy(document.at("new")),
+                         document.at("settings").get<server::Parameters>(),
+                         node("upgraded_primary"),
+                         document.at("has_new_data"),
+                         parse_time(document.at("stopped_at").get<std::string>()),
+                         commands::parse_operation(document.at("operation").dump()).value(),
+                         node("coordinator"),
+                         document.at("term"),
+                         document.at("committed"),
+                         document.at("released"),
+                         document.at("goes_back"),
+                         document.at("cloned"),
+                         document.at("ended"),
+                         parse_time(document.at("outage_began").get<std::string>()),
+                         document.at("bin_dir"),
+                         document.at("initdb_options").get<std::vector<std::string>>(),
+                         document.at("superuser")};
+} catch (const std::exception& error) {
+    return fail("could not parse " + record_path(state_dir) + ": " + error.what());
+}
+
+Result<void> store_record(const std::string& state_dir, const UpgradeRecord& record) {
+    const json document{{"schema", "pgcm.upgrade/1"},
+                        {"old", copy_json(record.old_copy)},
+                        {"new", copy_json(record.new_copy)},
+                        {"settings", record.settings},
+                        {"upgraded_primary", record.upgraded_primary.str()},
+                        {"has_new_data", record.has_new_data},
+                        {"stopped_at", record.stopped_at ? format_time(*record.stopped_at) : ""},
+                        {"operation", json::parse(commands::operation_text(record.operation))},
+                        {"coordinator", record.coordinator.str()},
+                        {"term", record.term},
+                        {"committed", record.is_committed},
+                        {"released", record.is_released},
+                        {"goes_back", record.goes_back},
+                        {"cloned", record.is_cloned},
+                        {"ended", record.has_ended},
+                        {"outage_began", record.outage_began ? format_time(*record.outage_began) : ""},
+                        {"bin_dir", record.bin_dir},
+                        {"initdb_options", record.initdb_options},
+                        {"superuser", record.superuser}};
+    return write_file(record_path(state_dir), document.dump(2, ' ', true, json::error_handler_t::replace) + "\n");
+}
+
+Result<void> remove_record(const std::string& state_dir) {
+    return remove_file(record_path(state_dir));
+}
+
+std::optional<LocalRequest> read_request(const std::string& state_dir) {
+    return from_name<LocalRequest>(read_file(request_path(state_dir)).value_or("").value_or(""));
+}
+
+Result<void> write_request(const std::string& state_dir, const std::optional<LocalRequest>& request) {
+    if (!request) return remove_file(request_path(state_dir));
+    return write_file(request_path(state_dir), std::string{name_of(*request)});
+}
+
+bool is_worker_needed(const std::string& state_dir) {
+    return exists(agent::UpgradeMarkers{state_dir}.running).value_or(true);
+}
+
+}  // namespace pgcm::upgrade
