@@ -84,7 +84,7 @@ GRANT EXECUTE ON FUNCTION pg_hba_file_rules(), pg_show_all_file_settings() TO pg
     -- For `pgcm settings`: of these a standby needs as much as the primary.
     GRANT ALTER SYSTEM ON PARAMETER max_connections, max_worker_processes, max_wal_senders, max_prepared_transactions,
         max_locks_per_transaction TO pgcm;
-    -- The mark of a promotion, a pause, and the request for a switchover are settings of the role pgcm itself.
+    -- The promotion marker, a pause, the membership, requests and the planned operation are settings of the role pgcm.
     GRANT SET ON PARAMETER "pgcm.promotion", "pgcm.pause", "pgcm.switchover", "pgcm.members", "pgcm.rebuild",
         "pgcm.operation" TO pgcm;
 \elif :{?superuser}

@@ -57,10 +57,11 @@ class Privileges(unittest.TestCase):
         since_15 = [f"ALTER SYSTEM RESET {parameter}" for parameters in granted for parameter in re.findall(r"\w+", parameters)]
         since_15 += ["CHECKPOINT", "ALTER ROLE CURRENT_USER SET pgcm.promotion = 'a/2/0/16B3740/1'",
                      "ALTER ROLE CURRENT_USER SET pgcm.pause = '{}'",
-                     "ALTER ROLE CURRENT_USER SET pgcm.switchover = '{}'"]
+                     "ALTER ROLE CURRENT_USER SET pgcm.switchover = '{}'",
+                     "ALTER ROLE CURRENT_USER SET pgcm.operation = '{}'"]
         always = ["SELECT pg_reload_conf()", "SELECT pg_read_binary_file('PG_VERSION')", "SELECT pg_try_advisory_lock(1, 2)",
                   "SELECT pg_create_physical_replication_slot('x', true)", "SELECT pg_drop_replication_slot('x')"]
-        self.assertEqual(len(since_15), 14 if self.major() < 17 else 17)
+        self.assertEqual(len(since_15), 15 if self.major() < 17 else 18)
         self.assertEqual(self.refused(always), {})
         if self.major() < 15:
             self.assertIn("superuser=yes", done.stdout)
