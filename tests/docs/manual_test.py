@@ -62,9 +62,10 @@ class Manual(unittest.TestCase):
         self.assertLessEqual(codes, set(re.findall(r"^\.It Cm (\w+)", told.read("man/pgcm-codes.7"), re.M)))
 
     def test_every_procedure_has_a_live_test(self):
-        tests = "".join(told.read(f"tests/live/{name}.py")
-                        for name in ("manual", "manual_setup_test", "manual_operations_test", "quickstart_test"))
-        tested = re.findall(r'blocks\([^,]+, "([^"]+)"\)', tests)
+        files = ("manual", "manual_setup_test", "manual_operations_test", "manual_planned_test", "planned_hosts_test",
+                 "quickstart_test")
+        tests = "".join(told.read(f"tests/live/{name}.py") for name in files)
+        tested = re.findall(r'(?:blocks\([^,]+, |self\.manual\()"([^"]+)"\)', tests)
         for page, text in PAGES.items():
             if page.name in ("development.md", "benchmarks.md"):  # their commands are the tests themselves
                 continue

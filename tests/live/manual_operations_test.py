@@ -11,7 +11,7 @@ from manual import Procedures, blocks
 from scenario import main
 from waiting import until
 
-OPERATIONS, CLIENTS, MONITORING = "docs/operations.md", "docs/clients.md", "docs/monitoring.md"
+OPERATIONS, PLANNED, MONITORING = "docs/operations.md", "docs/planned-work.md", "docs/monitoring.md"
 SECURITY, TROUBLESHOOTING = "docs/security.md", "docs/troubleshooting.md"
 
 
@@ -52,28 +52,8 @@ class Operations(Procedures):
         for output in self.enter(self.p2, logs + first_steps) + self.enter(self.p2, report)[1:]:
             self.assertNotEqual(output.out, "", output)
 
-    def test_2_clients_follow_a_switchover(self):
-        (allow,) = blocks(CLIENTS, "Allow clients on every node")
-        (connect,) = blocks(CLIENTS, "libpq")
-        reload, checks = blocks(CLIENTS, "HAProxy")
-        (switchover,) = blocks(OPERATIONS, "Switchover")
-        self.p1.sql("CREATE ROLE app LOGIN PASSWORD 'secret'")
-        self.p3.machine.put("/root/.pgpass", "*:*:*:app:secret\n", mode="600")
-        self.enter(self.p2, allow)
-        for node in self.cluster:
-            self.set_keys(node, CLIENTS, "HAProxy")
-        self.reload_everywhere(reload)
-        until("the health checks pass", lambda: all(self.p3.shell(check).code == 0 for check in checks))
-        self.assertIn(self.p1.address, self.enter(self.p3, connect)[0].out)
-
-        self.at_terminal(self.p3, switchover)
-        self.assertIn(self.p2.address, self.enter(self.p3, connect)[0].out)
-        until("the health checks fail", lambda: all("503" in self.p3.shell(check).err for check in checks))
-        self.cluster.healthy()
-        self.enter(self.p3, ["sudo pgcm switchover --to p1 --yes"])
-
     def test_3_restart_and_reload(self):
-        restart, reload, restart_agent = blocks(OPERATIONS, "Restart a server")
+        restart, reload, restart_agent = blocks(PLANNED, "Restart a server")
         postmaster = self.p3.postmaster()
         self.at_terminal(self.p1, restart)
         self.assertNotIn(self.p3.postmaster(), (postmaster, None))
@@ -90,6 +70,8 @@ class Operations(Procedures):
     def test_4_settings(self):
         with_restart, with_reload = blocks(OPERATIONS, "Change PostgreSQL settings")
         self.at_terminal(self.p2, with_restart)
+        self.assertIsNot(self.cluster.healthy(), self.p1, "the rolling restart ends with a switchover")
+        self.enter(self.p2, ["sudo pgcm status --wait", "sudo pgcm switchover --to p1 --yes"])
         self.assert_healthy()
         self.enter(self.p1, with_reload)
         for node in self.cluster:
@@ -119,7 +101,7 @@ class Operations(Procedures):
     def test_5_pause_and_password_rotation(self):
         def paused():
             return "paused" in [alert["code"] for alert in self.status(self.p1)["alerts"]]
-        pause, resume = blocks(OPERATIONS, "Pause automatic failover")
+        pause, resume = blocks(PLANNED, "Pause automatic failover")
         self.enter(self.p2, pause)
         self.assertTrue(paused())
         self.enter(self.p3, resume)
