@@ -20,7 +20,7 @@ def documented(page):
 class Flags(unittest.TestCase):
     def test_there_are_commands(self):
         self.assertIn("watch", told.COMMANDS)
-        self.assertEqual(told.CONFIG_PARTS, ["check", "show", "set", "unset", "import", "init"])
+        self.assertEqual(told.CONFIG_PARTS, ["check", "show", "set", "unset", "import", "init", "haproxy", "pgbouncer"])
 
     def test_global_flags(self):
         self.assertEqual(documented("pgcm.1"), told.GLOBAL)
@@ -52,6 +52,10 @@ class Flags(unittest.TestCase):
     def test_parts_of_config_in_its_page(self):
         listed = re.findall(r"^\.It Cm (\S+)", told.read("man/pgcm-config.1"), re.M)
         self.assertEqual(listed, told.CONFIG_PARTS)
+
+    def test_parts_of_pooler_in_its_page(self):
+        listed = re.findall(r"^\.It Cm (\S+)", told.read("man/pgcm-pooler.1"), re.M)
+        self.assertEqual(listed, told.PARTS["pooler"])
 
     def test_the_windows_service(self):
         """Compared with the source, because the program for Linux does not have this command."""

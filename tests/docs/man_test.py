@@ -105,8 +105,8 @@ class Configuration(unittest.TestCase):
         self.assertEqual(set(documented_keys()), told.CONFIG_KEYS)
 
     def test_every_key_is_shown(self):
-        # commands.network is shown as network.command, and a witness only where there is one.
-        hidden = {"commands.network"} | {key for key in told.CONFIG_KEYS if key.startswith("witness.")}
+        # commands.network is shown as network.command, and a witness or a pooler only where there is one.
+        hidden = {"commands.network"} | {key for key in told.CONFIG_KEYS if key.startswith(("witness.", "pooler."))}
         self.assertEqual(set(defaults()), told.CONFIG_KEYS - hidden)
 
     def test_defaults(self):
