@@ -1,10 +1,10 @@
 # Completion of pgcm for bash; needs nothing beside bash 4.
 
-# The nodes of the configuration, a line each; nothing where there is none. With a third word, which is "$", the
-# witnesses too: they stand after the nodes. With "witnesses" as the fourth, only those.
+# _pgcm_nodes PROGRAM FILE [FIRST END]: the names in the configuration, a line each; nothing where there is none.
+# They are those from the JSON key FIRST up to END. The order is nodes, witnesses, poolers, postgres.
 _pgcm_nodes() {
     "$1" ${2:+--config "$2"} config show --json 2>/dev/null </dev/null |
-        sed -n -e '/^  "'"${4:-nodes}"'": \[/,'"${3:-/^  \]/}"'{s/^      "name": "\(.*\)",$/\1/;t name' -e 'b' -e ':name' \
+        sed -n -e '/^  "'"${3:-nodes}"'": /,/^  "'"${4:-witnesses}"'": /{s/^      "name": "\(.*\)",$/\1/;t name' -e 'b' -e ':name' \
             -e 's/\\\(["\\]\)/\1/g;p;}'
 }
 
@@ -16,14 +16,15 @@ _pgcm_offer() {
     done
 }
 
+# With -d as the second word, only directories.
 _pgcm_files() {
     local line
     compopt -o filenames 2>/dev/null
-    while IFS= read -r line; do COMPREPLY+=("$line"); done < <(compgen -f -- "$1")
+    while IFS= read -r line; do COMPREPLY+=("$line"); done < <(compgen "${2:--f}" -- "$1")
 }
 
 _pgcm() {
-    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover pause resume sync-standby watch serve config history witness recover hba"
+    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover pause resume sync-standby watch serve config history witness recover hba dsn pooler operation upgrade"
     local global="-c --config --json --table -v --verbose -q --quiet --color --timeout -h --help -V --version"
     local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} command='' part='' config='' word i flags=''
     COMPREPLY=()
@@ -38,7 +39,7 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --pgdata | --durability | --position)
+            -c | --config | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
                 ((++i < COMP_CWORD)) && [[ $word == -c || $word == --config ]] && config=${COMP_WORDS[i]/#\~/$HOME}
                 ;;
@@ -49,11 +50,14 @@ _pgcm() {
 
     case $prev in
         -c | --config | --view | --replay | --journal | --export) _pgcm_files "$cur"; return ;;
+        --pgdata | --output | --dir | --bin-dir) _pgcm_files "$cur" -d; return ;;
+        --format) _pgcm_offer "$cur" < <(printf '%s\n' libpq uri jdbc); return ;;
         --color) _pgcm_offer "$cur" < <(printf '%s\n' auto always never); return ;;
         --method) _pgcm_offer "$cur" < <(printf '%s\n' auto rewind basebackup pgbackrest barman); return ;;
         --durability) _pgcm_offer "$cur" < <(printf '%s\n' auto strict relaxed async); return ;;
-        --to) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
-        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --pgdata | --position) return ;;
+        --to) [[ $command == upgrade ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
+        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position) return ;;
+        --dbname | --user | --bind | --database | --at | --set) return ;;
     esac
 
     if [[ $cur == -* ]]; then
@@ -61,25 +65,31 @@ _pgcm() {
             init) flags="--cluster --address --name --pgdata --adopt --restart --durability -n --dry-run -y --yes" ;;
             join) flags="--address --name --pgdata -n --dry-run" ;;
             alter) flags="-n --dry-run" ;;
-            remove | rebuild | restart | recover) flags="-n --dry-run -y --yes" ;;
+            remove | rebuild | recover) flags="-n --dry-run -y --yes" ;;
+            restart) flags="--rolling --pending -n --dry-run -y --yes" ;;
             settings) flags="--restart -n --dry-run -y --yes" ;;
             probe) flags="-i --inventory" ;;
-            status) flags="--view -w --watch -i --inventory --plugin" ;;
+            status) flags="--view -w --watch --wait -i --inventory --plugin" ;;
             elect) flags="--view --replay" ;;
             promote) flags="--force --why -n --dry-run -y --yes" ;;
             demote) flags="--to --method -n --dry-run -y --yes" ;;
             follow) flags="--to -n --dry-run" ;;
-            switchover) flags="--to -n --dry-run -y --yes" ;;
+            switchover) flags="--to --at --cancel -n --dry-run -y --yes" ;;
             pause) flags="--why --for -n --dry-run" ;;
             resume) flags="-n --dry-run" ;;
             sync-standby) flags="-n --dry-run" ;;
             watch) flags="--once -n --dry-run" ;;
             serve) flags="--listen" ;;
             history) flags="--since --explain --story --export --journal" ;;
+            dsn) flags="--format --readers --pooler --dbname --user" ;;
+            operation) flags="--wait --cancel -n --dry-run" ;;
+            upgrade) flags="--to --check --bin-dir --set --rollback --finish --abandon -n --dry-run -y --yes" ;;
         esac
         case "$command $part" in
             'config check') flags="--offline" ;;
-            'config set' | 'config unset' | 'witness add') flags="-n --dry-run" ;;
+            'config set' | 'config unset' | 'witness add' | 'pooler add' | 'pooler remove') flags="-n --dry-run" ;;
+            'config haproxy') flags="--bind" ;;
+            'config pgbouncer') flags="--output --dir --database -n --dry-run" ;;
             'witness remove' | 'hba remove') flags="-n --dry-run -y --yes" ;;
             'hba add') flags="--position -n --dry-run -y --yes" ;;
         esac
@@ -89,19 +99,25 @@ _pgcm() {
 
     case $command in
         '') _pgcm_offer "$cur" < <(printf '%s\n' $commands) ;;
-        alter) [[ -z $part ]] && _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
+        alter | pause | resume) [[ -z $part ]] && _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
         remove | rebuild | restart) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
-        probe) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config" '$') ;;
+        probe) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config" nodes poolers) ;;
         hba) [[ -z $part ]] && _pgcm_offer "$cur" < <(printf '%s\n' list add remove) ;;
         witness)
             case $part in
                 '') _pgcm_offer "$cur" < <(printf '%s\n' add remove) ;;
-                remove) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config" '$' witnesses) ;;
+                remove) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config" witnesses poolers) ;;
+            esac
+            ;;
+        pooler)
+            case $part in
+                '') _pgcm_offer "$cur" < <(printf '%s\n' list add remove) ;;
+                remove) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config" poolers postgres) ;;
             esac
             ;;
         config)
             case $part in
-                '') _pgcm_offer "$cur" < <(printf '%s\n' check show set unset import init) ;;
+                '') _pgcm_offer "$cur" < <(printf '%s\n' check show set unset import init haproxy pgbouncer) ;;
                 import) _pgcm_files "$cur" ;;
             esac
             ;;

@@ -9,7 +9,8 @@ function __pgcm_words
             continue
         end
         switch $token
-            case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --pgdata --durability --position
+            case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --pgdata --durability --position \
+                --format --dbname --user --bind --output --dir --database --at --bin-dir --set
                 set value yes
             case '-*'
             case '*'
@@ -34,13 +35,13 @@ function __pgcm_needs_part
     test (count $words) -eq 1; and test $words[1] = $argv[1]
 end
 
-# The nodes of the configuration, a line each; nothing where there is none.
-# With an argument, which is "$", the witnesses too: they stand after the nodes. With "witnesses" as the second, only those.
+# __pgcm_nodes [FIRST LAST]: the names in the configuration, a line each; nothing where there is none.
+# They are those from the JSON key FIRST up to, but without, LAST. The order is nodes, witnesses, poolers, postgres.
 function __pgcm_nodes
-    set -l last '/^  \]/'
-    set -q argv[1]; and set last $argv[1]
     set -l first nodes
-    set -q argv[2]; and set first $argv[2]
+    set -q argv[1]; and set first $argv[1]
+    set -l last witnesses
+    set -q argv[2]; and set last $argv[2]
     set -l tokens (commandline -opc)
     set -l file
     for i in (seq 2 (count $tokens))
@@ -52,7 +53,7 @@ function __pgcm_nodes
         end
     end
     $tokens[1] $file config show --json 2>/dev/null </dev/null |
-        sed -n -e '/^  "'$first'": \[/,'$last'{s/^      "name": "\(.*\)",$/\1/;t name' -e b -e :name \
+        sed -n -e '/^  "'$first'": /,/^  "'$last'": /{s/^      "name": "\(.*\)",$/\1/;t name' -e b -e :name \
             -e 's/\\\\\(["\\\\]\)/\1/g;p;}'
 end
 
@@ -73,7 +74,7 @@ complete -c pgcm -n __pgcm_needs_command -a join -d 'Make this host a standby of
 complete -c pgcm -n __pgcm_needs_command -a alter -d 'Change the settings of a node, such as its priority'
 complete -c pgcm -n __pgcm_needs_command -a remove -d 'Remove a node from the cluster'
 complete -c pgcm -n __pgcm_needs_command -a rebuild -d 'Re-clone a standby from the primary'
-complete -c pgcm -n __pgcm_needs_command -a restart -d 'Restart the server of a node'
+complete -c pgcm -n __pgcm_needs_command -a restart -d 'Restart the server of a node, or all servers in turn'
 complete -c pgcm -n __pgcm_needs_command -a settings -d 'Compare the settings of all servers, or change them everywhere'
 complete -c pgcm -n __pgcm_needs_command -a probe -d 'Probe the nodes and print their state'
 complete -c pgcm -n __pgcm_needs_command -a status -d 'Show the primary, the standbys, replication lag and alerts'
@@ -82,8 +83,8 @@ complete -c pgcm -n __pgcm_needs_command -a promote -d 'Promote the local standb
 complete -c pgcm -n __pgcm_needs_command -a demote -d 'Turn the local server into a standby of the primary'
 complete -c pgcm -n __pgcm_needs_command -a follow -d 'Point the local standby at the primary'
 complete -c pgcm -n __pgcm_needs_command -a switchover -d 'Switch the primary role to a standby without data loss'
-complete -c pgcm -n __pgcm_needs_command -a pause -d 'Pause automatic failover, starts and stops on all nodes'
-complete -c pgcm -n __pgcm_needs_command -a resume -d 'Resume automatic failover'
+complete -c pgcm -n __pgcm_needs_command -a pause -d 'Pause automatic failover, or take one node out for maintenance'
+complete -c pgcm -n __pgcm_needs_command -a resume -d 'Resume automatic failover, or end the maintenance of a node'
 complete -c pgcm -n __pgcm_needs_command -a sync-standby -d 'Compute synchronous_standby_names and set it'
 complete -c pgcm -n __pgcm_needs_command -a watch -d 'Run the failover agent for the local node'
 complete -c pgcm -n __pgcm_needs_command -a serve -d 'Publish the state of the cluster over HTTP'
@@ -92,20 +93,28 @@ complete -c pgcm -n __pgcm_needs_command -a history -d 'Show the events and deci
 complete -c pgcm -n __pgcm_needs_command -a witness -d 'Add or remove a server that only votes'
 complete -c pgcm -n __pgcm_needs_command -a recover -d 'Make the surviving nodes the cluster after the majority is lost'
 complete -c pgcm -n __pgcm_needs_command -a hba -d 'List or change the entries of pg_hba.conf on all nodes'
+complete -c pgcm -n __pgcm_needs_command -a dsn -d 'Print a connection string by which clients find the primary'
+complete -c pgcm -n __pgcm_needs_command -a pooler -d 'List, add or remove the PgBouncers that follow the primary'
+complete -c pgcm -n __pgcm_needs_command -a operation -d 'Show, wait for or cancel the work that the agents carry out'
+complete -c pgcm -n __pgcm_needs_command -a upgrade -d 'Upgrade all nodes to a new major version of PostgreSQL'
 
 complete -c pgcm -n '__pgcm_at init' -l cluster -x -d 'Cluster name'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l address -x -d 'Address that the other nodes connect to'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l name -x -d 'Node name'
-complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l pgdata -x -d "The server's data directory"
+complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l pgdata -x -a '(__fish_complete_directories)' -d "The server's data directory"
 complete -c pgcm -n '__pgcm_at init' -l adopt -d 'Only adopt a running server'
 complete -c pgcm -n '__pgcm_at init' -l durability -x -a 'auto strict relaxed async' -d 'When commits wait for a standby'
 complete -c pgcm -n '__pgcm_at init' -l restart -d 'Restart the server if needed, disconnecting its clients'
-complete -c pgcm -n '__pgcm_at settings' -l restart -d 'Restart the servers one at a time if a parameter requires it'
+complete -c pgcm -n '__pgcm_at settings' -l restart -d 'Follow with a rolling restart if a parameter requires it'
 complete -c pgcm -n '__pgcm_at alter; or __pgcm_at remove; or __pgcm_at rebuild; or __pgcm_at restart' -a '(__pgcm_nodes)' -d Node
-complete -c pgcm -n '__pgcm_at probe' -a '(__pgcm_nodes \$)' -d 'Node or witness'
+complete -c pgcm -n '__pgcm_needs_part pause; or __pgcm_needs_part resume' -a '(__pgcm_nodes)' -d Node
+complete -c pgcm -n '__pgcm_at restart' -l rolling -d 'Restart each standby, then switch over'
+complete -c pgcm -n '__pgcm_at restart' -l pending -d 'Only the servers with a changed setting or a new binary'
+complete -c pgcm -n '__pgcm_at probe' -a '(__pgcm_nodes nodes poolers)' -d 'Node or witness'
 complete -c pgcm -n '__pgcm_at probe; or __pgcm_at status' -s i -l inventory -d 'Include sizes'
 complete -c pgcm -n '__pgcm_at status' -l view -r -F -d 'Assess a saved view'
 complete -c pgcm -n '__pgcm_at status' -s w -l watch -d 'Refresh every scan_period'
+complete -c pgcm -n '__pgcm_at status' -l wait -d 'Wait until the cluster is healthy'
 complete -c pgcm -n '__pgcm_at status' -l plugin -d 'Use the output and exit codes of Nagios plugins'
 complete -c pgcm -n '__pgcm_at elect' -l view -r -F -d 'Evaluate a saved view or journal'
 complete -c pgcm -n '__pgcm_at elect' -l replay -r -F -d 'Replay the decisions of a journal or bundle'
@@ -119,13 +128,30 @@ complete -c pgcm -n '__pgcm_at promote' -l why -x -d 'Reason for --force, record
 complete -c pgcm -n '__pgcm_at demote; or __pgcm_at follow' -l to -x -a '(__pgcm_nodes)' -d 'The primary to follow'
 complete -c pgcm -n '__pgcm_at demote' -l method -x -a 'auto rewind basebackup pgbackrest barman' -d 'Rejoin method'
 complete -c pgcm -n '__pgcm_at switchover' -l to -x -a '(__pgcm_nodes)' -d 'The standby to promote'
+complete -c pgcm -n '__pgcm_at switchover' -l at -x -d 'Schedule it, e.g. 02:00 (UTC) or 30m'
+complete -c pgcm -n '__pgcm_at switchover' -l cancel -d 'Cancel the scheduled switchover'
 complete -c pgcm -n '__pgcm_at pause' -l why -x -d 'Reason, shown by pgcm status'
 complete -c pgcm -n '__pgcm_at pause' -l for -x -d 'End the pause after this time'
-for command in init remove rebuild restart settings promote demote switchover recover 'witness remove' 'hba add' 'hba remove'
+complete -c pgcm -n '__pgcm_at dsn' -l format -x -a 'libpq uri jdbc' -d 'Syntax of the connection string'
+complete -c pgcm -n '__pgcm_at dsn' -l readers -d 'For read-only clients, which prefer a standby'
+complete -c pgcm -n '__pgcm_at dsn' -l pooler -d 'Through the poolers'
+complete -c pgcm -n '__pgcm_at dsn' -l dbname -x -d "The application's database"
+complete -c pgcm -n '__pgcm_at dsn' -l user -x -d "The application's role"
+complete -c pgcm -n '__pgcm_at operation' -l wait -d 'Report its progress until it ends'
+complete -c pgcm -n '__pgcm_at operation' -l cancel -d 'End it after the running step'
+complete -c pgcm -n '__pgcm_at upgrade' -l to -x -d 'The new major version'
+complete -c pgcm -n '__pgcm_at upgrade' -l check -d 'Only report whether each node is ready'
+complete -c pgcm -n '__pgcm_at upgrade' -l bin-dir -x -a '(__fish_complete_directories)' -d "The new version's programs on every node"
+complete -c pgcm -n '__pgcm_at upgrade' -l set -x -d 'A setting for the new version; may be repeated'
+complete -c pgcm -n '__pgcm_at upgrade' -l rollback -d 'Return to the old copy, and lose the writes since the upgrade'
+complete -c pgcm -n '__pgcm_at upgrade' -l finish -d 'Delete the unused copy on all nodes'
+complete -c pgcm -n '__pgcm_at upgrade' -l abandon -d 'Leave an upgrade whose primary is lost'
+for command in init remove rebuild restart settings promote demote switchover recover upgrade 'witness remove' 'hba add' 'hba remove'
     complete -c pgcm -n "__pgcm_at $command" -s y -l yes -d 'Do not prompt for confirmation'
 end
 for command in init join alter remove rebuild restart settings promote demote follow switchover pause resume sync-standby watch \
-    recover 'config set' 'config unset' 'witness add' 'witness remove' 'hba add' 'hba remove'
+    recover operation upgrade 'config set' 'config unset' 'config pgbouncer' 'witness add' 'witness remove' 'hba add' \
+    'hba remove' 'pooler add' 'pooler remove'
     complete -c pgcm -n "__pgcm_at $command" -s n -l dry-run -d 'Show what would be done, without changing anything'
 end
 complete -c pgcm -n '__pgcm_at watch' -l once -d 'Run one iteration, for cron and timers'
@@ -139,10 +165,21 @@ complete -c pgcm -n '__pgcm_needs_part config' -a init -d 'Print a configuration
 complete -c pgcm -n '__pgcm_at config import' -F
 complete -c pgcm -n '__pgcm_needs_part config' -a set -d 'Set keys for the whole cluster'
 complete -c pgcm -n '__pgcm_needs_part config' -a unset -d 'Remove cluster-wide keys'
+complete -c pgcm -n '__pgcm_needs_part config' -a haproxy -d 'Print a configuration of HAProxy for this cluster'
+complete -c pgcm -n '__pgcm_at config haproxy' -l bind -x -d 'Where HAProxy listens for the primary'
+complete -c pgcm -n '__pgcm_needs_part config' -a pgbouncer -d 'Print pgbouncer.ini for this cluster, or write the file of each node'
+complete -c pgcm -n '__pgcm_at config pgbouncer' -l output -x -a '(__fish_complete_directories)' -d 'Write the file of each node here'
+complete -c pgcm -n '__pgcm_at config pgbouncer' -l dir -x -a '(__fish_complete_directories)' -d 'Where PgBouncer has the files'
+complete -c pgcm -n '__pgcm_at config pgbouncer' -l database -x -d 'Only this database; may be repeated'
 
 complete -c pgcm -n '__pgcm_needs_part witness' -a add -d 'Add a witness'
 complete -c pgcm -n '__pgcm_needs_part witness' -a remove -d 'Remove a witness'
-complete -c pgcm -n '__pgcm_at witness remove' -a '(__pgcm_nodes \$ witnesses)' -d Witness
+complete -c pgcm -n '__pgcm_at witness remove' -a '(__pgcm_nodes witnesses poolers)' -d Witness
+
+complete -c pgcm -n '__pgcm_needs_part pooler' -a list -d 'Show where each pooler points'
+complete -c pgcm -n '__pgcm_needs_part pooler' -a add -d 'Let the agents pause and repoint a PgBouncer'
+complete -c pgcm -n '__pgcm_needs_part pooler' -a remove -d 'Leave a PgBouncer alone from now on'
+complete -c pgcm -n '__pgcm_at pooler remove' -a '(__pgcm_nodes poolers postgres)' -d Pooler
 
 complete -c pgcm -n '__pgcm_needs_part hba' -a list -d 'Print the entries of each node'
 complete -c pgcm -n '__pgcm_needs_part hba' -a add -d 'Add an entry on all nodes'

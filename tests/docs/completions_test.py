@@ -9,6 +9,7 @@ import told
 FOLDER = told.ROOT / "completions"
 NODES = ["p1", "two words", 'qu"ote', "größe"]
 WITNESSES = ["w1", "w two"]
+POOLERS = ["b1", "b two"]
 
 # Each reads lines from standard input and prints what is offered at their ends, and an empty line after each answer.
 BASH = r'''
@@ -34,6 +35,12 @@ SHELLS = {
 }
 
 
+def own_values(*command):
+    """As told.values_in_help, without the switches that are followed by "Needs:" or "Excludes:"."""
+    text = told.help_of(*command)
+    return {flag: kind for flag, kind in told.values_in_help(*command).items() if re.search(rf"{flag} {kind}\b", text)}
+
+
 class Completions(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -46,7 +53,11 @@ class Completions(unittest.TestCase):
         (cls.folder / "c.toml").write_text("[cluster]\nname = 'c'\n" + nodes)
         witnesses = "".join(f"[[witness]]\nname = '{name}'\nconninfo = 'host=w{i}'\n"
                             for i, name in enumerate(WITNESSES))
-        (cls.folder / "w.toml").write_text("[cluster]\nname = 'c'\n" + nodes + witnesses)
+        poolers = "".join(f"[[pooler]]\nname = '{name}'\nconninfo = 'host=b{i}'\n" for i, name in enumerate(POOLERS))
+        (cls.folder / "w.toml").write_text("[cluster]\nname = 'c'\n" + nodes + witnesses + poolers)
+        (cls.folder / "p.toml").write_text("[cluster]\nname = 'c'\n" + nodes + poolers)
+        (cls.folder / "data").mkdir()
+        (cls.folder / "data.txt").touch()
         (cls.folder / "view.json").write_text("{}")
 
     def offers(self, shell, lines):
@@ -65,8 +76,8 @@ class Completions(unittest.TestCase):
         for shell in SHELLS:
             for line, offered in zip(expected, self.offers(shell, expected)):
                 with self.subTest(shell=shell, line=line):
-                    # fish offers the word as a whole, the others what stands behind "=".
-                    offered = {re.sub(r"^--[a-z]+=", "", word) for word in offered}
+                    # fish offers the word as a whole, the others what stands behind "="; and a directory with "/".
+                    offered = {re.sub(r"^--[a-z-]+=|/$", "", word) for word in offered}
                     if shell == "zsh" and not expected[line]:
                         # Where no word can stand, zsh tells of the flags.
                         offered -= told.spelled(told.flags_in_help()).union(*map(told.spelled, told.OWN.values()))
@@ -110,6 +121,12 @@ class Completions(unittest.TestCase):
             "pgcm follow -c w.toml --to ": NODES,
             "pgcm -c w.toml witness remove ": WITNESSES,
             "pgcm -c c.toml witness remove ": [],
+            "pgcm -c p.toml witness remove ": [],
+            "pgcm -c p.toml probe ": NODES,
+            "pgcm -c w.toml pooler remove ": POOLERS,
+            "pgcm -c c.toml pooler remove ": [],
+            "pgcm -c w.toml pause --why kernel ": NODES,
+            "pgcm -c w.toml resume p1 ": [],
         })
 
     def test_without_a_configuration_there_are_no_nodes_and_no_words(self):
@@ -118,19 +135,19 @@ class Completions(unittest.TestCase):
     def test_each_value(self):
         """Of each flag that takes one, on each command; behind it the line goes on."""
         words = {"--color": ["auto", "always", "never"], "--method": ["auto", "rewind", "basebackup", "pgbackrest", "barman"],
-                 "--durability": ["auto", "strict", "relaxed", "async"]}
+                 "--durability": ["auto", "strict", "relaxed", "async"], "--format": ["libpq", "uri", "jdbc"]}
         expected, commands = {}, [(), *((name,) for name in told.COMMANDS), *told.OWN_OF_PARTS]
         everywhere = told.values_in_help()
         self.assertEqual(everywhere, {"--config": "FILE", "--color": "WHEN", "--timeout": "DURATION"})
         for command in commands:
             bare = " ".join(["pgcm", *command])
-            own = {} if not command else told.values_in_help(*command)
+            own = {} if not command else own_values(*command)
             short = told.flags_in_help(*command)
             for flag, kind in (everywhere | own).items():
                 begun = bare + " -c w.toml" * (flag != "--config")
-                offered = words.get(flag) or {"NODE": NODES, "FILE": ["view.json"]}.get(kind, [])
+                offered = words.get(flag) or {"NODE": NODES, "FILE": ["view.json"], "DIR": ["data"]}.get(kind, [])
                 for spelling in filter(None, (f"{flag} ", f"{flag}=", short.get(flag) and f"{short[flag]} ")):
-                    expected[begun + " " + spelling + "v" * (kind == "FILE")] = offered
+                    expected[begun + " " + spelling + {"FILE": "v", "DIR": "d"}.get(kind, "")] = offered
                 expected[f"{begun} {flag} status --ver"] = ["--verbose", "--version"]
         self.assertGreater(len(expected), 150)
         self.check(expected)
@@ -138,7 +155,8 @@ class Completions(unittest.TestCase):
     def test_each_argument(self):
         expected = {f"pgcm -c c.toml {name} ": told.PARTS[name] for name in told.COMMANDS}
         expected |= {f"pgcm -c c.toml {name} {part} v": [] for name, part in told.OWN_OF_PARTS}
-        expected |= {f"pgcm -c c.toml {name} ": NODES for name in ("alter", "probe", "rebuild", "remove", "restart")}
+        expected |= {f"pgcm -c c.toml {name} ": NODES
+                     for name in ("alter", "pause", "probe", "rebuild", "remove", "restart", "resume")}
         expected |= {"pgcm -c c.toml config import v": ["view.json"]}
         self.check(expected)
 
