@@ -9,7 +9,9 @@ HERE = pathlib.Path(__file__).parent / "help"
 COMMANDS = ["", "probe", "status", "elect", "promote", "demote", "follow", "switchover", "pause",
             "resume", "sync-standby", "watch", "serve", "config",
             "config check", "config show", "config set", "config unset", "config import", "config init", "history",
-            "init", "witness", "witness add", "witness remove", "recover", "hba", "hba list", "hba add", "hba remove"]
+            "init", "witness", "witness add", "witness remove", "recover", "hba", "hba list", "hba add", "hba remove",
+            "restart", "settings", "config haproxy", "config pgbouncer", "dsn",
+            "pooler", "pooler list", "pooler add", "pooler remove", "operation", "upgrade"]
 # name: (arguments, exit status); what they print goes to standard error.
 ERRORS = {
     "no-command": ([], 2),
@@ -45,6 +47,21 @@ ERRORS = {
     "not-a-journal": (["-c", "cluster.toml", "elect", "--replay", "cluster.toml"], 2),
     "no-primary-to-change": (["-c", "cluster.toml", "switchover", "--yes"], 5),
     "nobody-to-pause": (["-c", "cluster.toml", "pause"], 5),
+    "bad-format": (["-c", "cluster.toml", "dsn", "--format", "odbc"], 2),
+    "no-pooler": (["-c", "cluster.toml", "dsn", "--pooler"], 2),
+    "no-such-pooler": (["-c", "cluster.toml", "pooler", "remove", "b1"], 2),
+    "pooler-without-host": (["-c", "cluster.toml", "pooler", "add", "b1", "port=6432"], 2),
+    "no-health-checks": (["-c", "cluster.toml", "config", "haproxy"], 5),
+    "bad-bind": (["-c", "cluster.toml", "config", "haproxy", "--bind", "5000"], 2),
+    "relative-dir": (["-c", "cluster.toml", "config", "pgbouncer", "--dir", "pgbouncer"], 2),
+    "nothing-to-restart": (["-c", "cluster.toml", "restart"], 2),
+    "pending-alone": (["-c", "cluster.toml", "restart", "--pending"], 2),
+    "node-and-duration": (["-c", "cluster.toml", "pause", "p2", "--for", "1h"], 2),
+    "wait-and-watch": (["-c", "cluster.toml", "status", "--wait", "--watch"], 2),
+    "no-future-time": (["-c", "cluster.toml", "switchover", "--at", "tonight"], 2),
+    "past-time": (["-c", "cluster.toml", "switchover", "--at", "2020-06-01 02:00"], 2),
+    "no-kind-of-upgrade": (["-c", "cluster.toml", "upgrade"], 2),
+    "nothing-to-abandon": (["-c", "cluster.toml", "upgrade", "--abandon"], 5),
     "no-state-directory": (["-c", "cluster.toml", "promote", "--yes"], 1),
 }
 
