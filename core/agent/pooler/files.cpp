@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/algorithm/string/replace.hpp>
 #include <cctype>
 
 namespace pgcm::agent {
@@ -41,10 +40,15 @@ std::string database_entry(std::string_view name, const Address& address) {
     return fmt::format("{} = host={} port={}\n", name, address.host, address.port);
 }
 
+// PgBouncer's parser takes single quotes and has no escape, whatever its manual says.
+std::string database_key(const std::string& name) {
+    const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_'; };
+    return std::ranges::all_of(name, is_plain) ? name : "'" + name + "'";
+}
+
 std::string route_entries(const Address& address, const std::vector<std::string>& databases) {
     std::string text = databases.empty() ? database_entry("*", address) : "";
-    for (const auto& name : databases)
-        text += database_entry('"' + boost::replace_all_copy(name, "\"", "\"\"") + '"', address);
+    for (const auto& name : databases) text += database_entry(database_key(name), address);
     return text + database_entry(route_database, address);
 }
 
