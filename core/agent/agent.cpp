@@ -161,7 +161,8 @@ void Agent::publish(const failover::Turn& turn) {
     result.verdict = failover::verdict(result.view, result.alerts);
     auto snapshot = seen(result, failover_.state(), config_.policy, around_.turns);
     snapshot.reads = !config_.local || config_.find(*config_.local)->takes_readers();
-    around_.publisher.publish(std::move(snapshot));
+    has_published_ = has_published_ || !awaits_lease_after_reload(turn.view);
+    if (has_published_) around_.publisher.publish(std::move(snapshot));
     tell_alive();
     if (auto key = change_key(result); key != told_) {
         journal_writer_.decided({turn.view, turn.state, config_.policy, 0, turn.decision, turn.cause});
@@ -173,6 +174,15 @@ void Agent::publish(const failover::Turn& turn) {
     tell_outage(turn.view);
     look_for_members(turn.view);
     start_planned_operation(turn.view);
+}
+
+// The lease is back within a few probes. Until then the health checks keep the snapshot from before the reload, which
+// expires by itself.
+bool Agent::awaits_lease_after_reload(const View& view) const {
+    const auto& lease = view.lease;
+    if (!lease || lease->valid_until || lease->slept || lease->higher_term != 0) return false;
+    const auto before = around_.publisher.read();
+    return http::LocalStatus{before.get(), view.at}.leads() && accepts_as(Role::primary, *view.local_node());
 }
 
 // The primary's agent runs the worker, so the operation continues after a switchover or a failover.

@@ -59,6 +59,7 @@ class Agent {
     void note(std::string action, EventState state, std::string text, milliseconds took = 0ms, std::string step = {});
     void tell_changes(const TurnResult& result);
     void tell_outage(const View& view);
+    bool awaits_lease_after_reload(const View& view) const;
     void start_planned_operation(const View& view);
     void look_for_members(const View& view);
     asio::awaitable<void> read_members(NodeName from);
@@ -114,7 +115,8 @@ class Agent {
     LoopPoster poster_;
     std::unique_ptr<LeaseExecutor> lease_executor_;  // null where no lease is used
     std::mt19937_64 random_{std::random_device{}()};
-    bool state_lost_ = false;                               // the last write of the state failed
+    bool state_lost_ = false;  // the last write of the state failed
+    bool has_published_ = false;
     std::string told_;                                      // change_key() of the last turn that was told
     std::map<std::string, std::optional<Alert>> standing_;  // alerts, and reasons without one, of that turn
     AlertFilter alert_filter_;
