@@ -31,6 +31,7 @@ Invocation WorkerLauncher::invocation_of(std::string_view command) const {
 
 void WorkerLauncher::start(std::string_view command) {
     if (worker_ && !worker_->ended()) return;
+    worker_.reset();  // it reports its end only once
     if (clock_.now() < started_at_ + worker_restart_interval) return;
     started_at_ = clock_.now();
 

@@ -16,6 +16,7 @@ namespace {
 
 // A switchover that was planned for the night must not happen in the morning.
 constexpr milliseconds longest_delay = std::chrono::minutes{15};
+constexpr milliseconds stop_delay = 3s;
 
 class OperationWorker {
   public:
@@ -67,7 +68,7 @@ class OperationWorker {
         if (step == nullptr) {
             operation->state = OperationState::done;
         } else if (step->state == StepState::running) {
-            return {};  // its worker has died
+            is_continued_ = true;  // its worker has died
         } else if (operation->is_cancelled) {
             operation->state = OperationState::cancelled;
         } else if (!operation->has_begun() && now > operation->not_before.value_or(now) + longest_delay) {
@@ -150,6 +151,9 @@ class OperationWorker {
     }
 
     Detail restart(const PlannedStep& step) {
+        // The node's agent may have just taken the earlier worker's request, and be about to stop the server.
+        if (is_continued_)
+            cluster_.wait_until(stop_delay, [&](const View&) { return start_time_of(step.node) != step.before; });
         auto done = wait_until_back(step.node);
         const bool was_restarted = !step.before.empty() && start_time_of(step.node) != step.before;
         if (done && !was_restarted) {
@@ -193,6 +197,7 @@ class OperationWorker {
     }
 
     BlockingCluster cluster_;
+    bool is_continued_ = false;
 };
 
 }  // namespace
