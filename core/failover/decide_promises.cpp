@@ -205,6 +205,13 @@ const Observation* unpromotable_ahead(const DecisionContext& context, const Prog
     return ahead == &local ? nullptr : ahead;
 }
 
+// A cascaded standby acknowledges nothing to a primary, so this stream breaks no promise.
+bool follows_unpromotable(const DecisionContext& context) {
+    const auto* upstream = upstream_of(context.local, context.policy);
+    const auto* seen = upstream != nullptr ? context.view.find(upstream->name) : nullptr;
+    return seen != nullptr && upstream->nofailover && accepts_as(Role::standby, *seen);
+}
+
 // Returns true if the candidate turns to such a standby first.
 bool catch_up_before_asking(DecisionContext& context, const Progress& own) {
     const auto* ahead = unpromotable_ahead(context, own);
@@ -354,6 +361,7 @@ bool cuts_stream(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto& promise = state.promise;
     if (!promise || has_cut_stream(context) || (state.follows && state.follows->term >= promise->term)) return false;
+    if (state.cut_for == promise->term && follows_unpromotable(context)) return false;
     context.say(Rule::promises_to_candidate, promise->to, {{"term", std::int64_t{promise->term}}});
     if (can_turn(context, promise->to))
         context.act(ActionKind::follow, promise->to, std::string(has_no_less));

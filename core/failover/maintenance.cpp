@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "failover/sync_names.hpp"
+
 namespace pgcm::failover {
 
 std::string against_maintenance(const View& view, const Policy& policy, const NodeName& node) {
@@ -20,10 +22,16 @@ std::string against_maintenance(const View& view, const Policy& policy, const No
     const auto stays_to_lead = [&](const NodePolicy& other) { return stays(other.name) && !other.nofailover; };
     if (std::ranges::none_of(policy.nodes, stays_to_lead)) return "no other node can be the primary";
 
-    const auto synchronous = std::ranges::count_if(
-        policy.nodes, [&](const NodePolicy& other) { return stays(other.name) && other.synchronous; });
-    const bool needs_standbys = policy.sync_strict && policy.sync_mode != SyncMode::off;
-    if (needs_standbys && synchronous <= policy.synchronous_standbys())
+    const auto serving = primaries(view, cluster_system(view));
+    const bool primary_stays = serving.size() == 1 && stays(serving.front()->node);
+    const auto could_commit = [&](const NodePolicy& leader) {
+        const auto synchronous = std::ranges::count_if(policy.nodes, [&](const NodePolicy& other) {
+            return stays(other.name) && may_be_waited_for(other.name, leader.name, policy);
+        });
+        const bool would_lead = primary_stays ? leader.name == serving.front()->node : stays_to_lead(leader);
+        return would_lead && synchronous >= policy.synchronous_standbys();
+    };
+    if (counts_nodes(policy) && std::ranges::none_of(policy.nodes, could_commit))
         return "too few synchronous standbys would be left, and commits would block (sync.strict)";
     return {};
 }

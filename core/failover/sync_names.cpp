@@ -117,12 +117,20 @@ std::int64_t outdone_by_it(const Observation& node, const View& view, const Stat
     });
 }
 
+// PostgreSQL takes no acknowledgement from such a standby.
+bool is_catching_up(const NodeName& standby, const Observation& primary) {
+    return std::ranges::any_of(primary.replicas.value_or(std::vector<Replica>{}), [&](const Replica& replica) {
+        return replica.application_name == application_name(standby) && replica.state == "catchup";
+    });
+}
+
 // Commits wait for a node in maintenance only as a last resort. Elections still count it as a synchronous standby, so
 // it can enter and leave the names at any time.
 Policy without_maintenance(Policy policy, const Observation& primary, const View& view) {
     const auto others = names_of(primary.node, policy, [&](const NodeName& name) {
         const auto* seen = view.find(name);
-        return policy.find(name)->maintenance.empty() && seen != nullptr && can_be_synchronous(*seen, primary, policy);
+        return policy.find(name)->maintenance.empty() && seen != nullptr &&
+               can_be_synchronous(*seen, primary, policy) && !is_catching_up(name, primary);
     });
     const bool others_suffice = std::ssize(others) >= policy.synchronous_standbys();
     for (auto& node : policy.nodes)

@@ -105,7 +105,8 @@ void look_at_local(State& state, const View& view, const Policy& policy,
           state.by_promises && accepts_as(Role::primary, *local) && lost_to_promises(*local, view, policy) > 0,
           view.at);
     const auto synchronous = std::ranges::count_if(view.nodes, [&](const Observation& node) {
-        return may_be_waited_for(node.node, local->node, policy) && can_be_synchronous(node, *local, policy);
+        return may_be_waited_for(node.node, local->node, policy) && can_be_synchronous(node, *local, policy) &&
+               (policy.sync_strict || policy.find(node.node)->maintenance.empty());
     });
     // One answer that does not come at all is no recovery.
     const bool answers = accepts_as(Role::primary, *local);
