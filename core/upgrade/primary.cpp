@@ -24,15 +24,17 @@ std::string HeldPrimary::unheld_nodes() const {
 }
 
 // An operator who gave this host up has let the other agents elect a primary.
+Result<void> HeldPrimary::check_nobody_left() {
+    for (const auto* other : cluster_.probe().servers())
+        if (other != &local() && (accepts_as(Role::primary, *other) || has_session(*other, agent_session(other->node))))
+            return fail(ErrorCode::refused, other->node.str() + " has left the upgrade, so this server stays down",
+                        "on this host: pgcm upgrade --abandon");
+    return {};
+}
+
 Result<void> HeldPrimary::run_server(bool as_is) {
-    if (!host_.is_running(host_.current())) {
-        for (const auto* other : cluster_.probe().servers())
-            if (other != &local() &&
-                (accepts_as(Role::primary, *other) || has_session(*other, agent_session(other->node))))
-                return fail(ErrorCode::refused, other->node.str() + " has left the upgrade, so this server stays down",
-                            "on this host: pgcm upgrade --abandon");
-        if (auto started = host_.start(as_is); !started) return started;
-    }
+    if (!host_.is_running(host_.current()))
+        if (auto started = check_nobody_left().and_then([&] { return host_.start(as_is); }); !started) return started;
 
     const auto has_answered = [this](const View&) {
         return local().reach == Reach::accepting || !host_.is_running(host_.current());
@@ -109,9 +111,9 @@ Result<void> HeldPrimary::start(const Copy& copy) {
     const bool is_new = &copy == &record.new_copy;
     const bool is_first_start = is_new && !record.has_new_data;
 
+    auto done = is_first_start ? check_nobody_left() : Result<void>{};
     // The agent would do the same after sync.degrade_after.
-    Result<void> done;
-    if (is_first_start && !policy.sync_strict && policy.sync_mode != SyncMode::off)
+    if (done && is_first_start && !policy.sync_strict && policy.sync_mode != SyncMode::off)
         done = server::set_parameters(copy.paths.data_dir, {{"synchronous_standby_names", ""}});
     if (done) done = host_.select(copy);
     if (done) done = host_.stop(host_.unused(), server::StopMode::immediate);

@@ -25,6 +25,7 @@ class HeldPrimary {
 
   private:
     const Observation& local() const { return *cluster_.view().local_node(); }
+    Result<void> check_nobody_left();
     Result<void> run_server(bool as_is);
     Result<void> promote();
     Result<void> adapt_catalog(const Copy& copy);
