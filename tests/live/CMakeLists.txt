@@ -3,6 +3,7 @@ set(live ${CMAKE_CURRENT_SOURCE_DIR})
 
 add_subdirectory(mortal)
 add_dependencies(tests_faults mortal_pgcm)
+add_dependencies(tests_planned mortal_pgcm)
 
 # pgcm_live_test(NAME GROUP group COMMAND word... [NEEDS need...])
 function(pgcm_live_test name)
@@ -32,6 +33,22 @@ set(membership admin cluster_config init_durability membership_change recover wi
 pgcm_live_files(membership ${membership})
 pgcm_live_files(membership admin_hosts recover_hosts NEEDS hosts)
 set_tests_properties(live_admin_hosts PROPERTIES RUN_SERIAL TRUE)  # it builds the previous release
+
+# pgcm_planned_test(NAME NEED FILE [CLASS])
+function(pgcm_planned_test name need file)
+    pgcm_live_test(${name} GROUP planned NEEDS ${need} COMMAND ${PGCM_PYTHON} -B ${live}/${file}_test.py ${ARGN})
+    if(NOT need STREQUAL hosts)
+        set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
+    endif()
+endfunction()
+pgcm_planned_test(client_configuration root client_configuration)
+pgcm_planned_test(pooler root pooler)
+pgcm_planned_test(planned root planned)
+pgcm_planned_test(major_upgrade root major_upgrade Upgrade)
+pgcm_planned_test(major_upgrade_interrupted root major_upgrade Interrupted)
+pgcm_planned_test(planned_hosts hosts planned_hosts Routine)
+pgcm_planned_test(major_upgrade_hosts hosts planned_hosts Upgrade)
+pgcm_planned_test(manual_planned hosts manual_planned)
 
 # init and join take the first free port, which may be that of another test's stopped server.
 foreach(name defaults bootstrap_schema state_directory ${production} ${membership})

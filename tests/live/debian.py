@@ -133,13 +133,13 @@ class DebianCluster(Cluster):
     primary_conninfo names a `passfile`, or has the password itself, as pg_basebackup -R writes it for who was asked for it."""
 
     def __init__(self, nodes=3, sync=True, toml=None, sets=None, lease=False, adopted=True, checkout=False, sets_of=None,
-                 passfile=False, partitionable=True, bare=False):
+                 passfile=False, partitionable=True, bare=False, mounts=()):
         self.base = Path(tempfile.mkdtemp(prefix="pgcm-live-"))
         self.base.chmod(0o755)
         self.dir, self.network = self.base / "cluster", f"pgcm{secrets.token_hex(2)}"
         self.nodes, self.witnesses, self.lease = {}, {}, lease
         (self.base / "shared").mkdir()
-        self.mounts = [f"--bind={self.base}/shared:/srv"]
+        self.mounts = [f"--bind={self.base}/shared:/srv", *mounts]
         self.overlays = [SOURCE] if checkout else []
         if OTHER_SERVER:
             # A server of servers.py has its libraries beside it.

@@ -21,7 +21,9 @@ printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
 chmod +x /usr/sbin/policy-rc.d
 apt-get update
 apt-get install -y --no-install-recommends -o DPkg::Options::=--force-unsafe-io \
-    systemd-sysv dbus libpam-systemd sudo ifupdown iproute2 procps postgresql-15 curl cmake pgbackrest barman rsync
+    systemd-sysv dbus libpam-systemd sudo ifupdown iproute2 procps postgresql-15 curl cmake pgbackrest barman rsync \
+    pgbouncer haproxy
+systemctl disable pgbouncer haproxy
 pg_dropcluster 15 main
 apt-get clean
 rm -rf /usr/sbin/policy-rc.d /var/lib/dbus/machine-id /var/lib/apt/lists/*

@@ -30,7 +30,7 @@ class LocalNode(Node):
         return [*self.cluster.become_owner, "env", "--chdir=/", f"HOME={self.cluster.dir}", *path, *map(str, command)]
 
     def pgcm(self, program, *words):
-        return super().pgcm(self.cluster.program, *words)
+        return super().pgcm(self.cluster.copies.get(program, self.cluster.program), *words)
 
     def read_address(self):
         """init and join choose the port."""
@@ -53,6 +53,7 @@ class LocalCluster(Cluster):
         living.append(self)
         self.subnet = f"127.{random.randint(1, 250)}.{random.randint(1, 250)}"
         self.program = shutil.copy(PGCM, self.base)  # the owner may have no access to the checkout
+        self.copies = {}
         self.owner = self.tester = self.base.owner()
         self.become_owner = []
         self.dir.mkdir()
@@ -60,6 +61,10 @@ class LocalCluster(Cluster):
             self.owner = "postgres"
             self.become_owner = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"]
             shutil.chown(self.dir, self.owner)
+
+    def use_agents(self, program, environment):
+        self.copies[program] = shutil.copy(program, self.base)
+        self.agents = program, environment
 
     def add_node(self):
         number = len(self.nodes) + len(self.former_nodes) + 1

@@ -1,0 +1,174 @@
+#!/usr/bin/python3
+"""PgBouncer in front of a cluster with default settings: planned changes, failovers, and whoever dies in between."""
+import signal
+import time
+
+from killed_switchover_test import MORTAL
+from pgbench import Pgbench
+from pooler import PooledCluster, Pooler
+from scenario import main
+from waiting import Session, until
+
+
+class Planned(PooledCluster):
+    pooler_count = 2
+
+    def open_transaction(self, pooler):
+        session = self.enterContext(Session({**pooler.client, "application_name": "report"}))
+        session.run("BEGIN")
+        return session, session.run("SELECT pg_backend_pid()")[0][0]
+
+    def servers(self):
+        return {node.name: (node.role(), node.postmaster()) for node in self.cluster}
+
+    def test_switchovers_and_a_restart_of_the_primary_cause_no_error(self):
+        first, second = self.poolers
+        with Pgbench(self.cluster, first.dsn) as one, Session(second.client) as idle:
+            for _ in range(3):
+                self.pgcm("switchover", "--yes")
+                self.assertEqual(idle.run("SELECT host(inet_server_addr())"), [(self.cluster.primary().host,)])
+                one.wait_rows()
+            self.pgcm("restart", self.cluster.primary().name, "--yes")
+            one.wait_rows()
+        one.assert_unharmed(self)
+        self.assert_poolers_follow(self.cluster.primary())
+
+    def test_long_transaction_is_named_and_changes_nothing(self):
+        before = self.servers()
+        with Pgbench(self.cluster, self.pooler.dsn) as bench:
+            session, pid = self.open_transaction(self.poolers[1])
+            for words in (["switchover"], ["restart", self.primary.name], ["pause", self.primary.name]):
+                error = self.pgcm(*words, *["--yes"] * (words[0] != "pause"), code=5).err
+                self.assertRegex(error, f"b2 did not pause within 2.* pid {pid} .*application report")
+                self.assertFalse(any(pooler.is_paused() for pooler in self.poolers))
+                bench.wait_rows()
+            session.run("COMMIT")
+        bench.assert_unharmed(self)
+        self.assertEqual(self.servers(), before)
+        self.assertEqual(self.pgcm("status", "--wait", "--timeout", "30s").json["alerts"], [])
+
+    def test_session_pooling_is_explained(self):
+        self.pooler.console("SET pool_mode = session")
+        self.addCleanup(self.pooler.console, "SET pool_mode = transaction")
+        with Session(self.pooler.client) as session:
+            session.run("SELECT 1")
+            self.assertIn("pool_mode = session", self.pgcm("switchover", "--yes", code=5).err)
+            session.run("SELECT 1")
+
+    def test_pause_by_the_operator_stays(self):
+        self.pooler.console("PAUSE")
+        self.assertIn("already suspended/paused", self.pgcm("switchover", "--yes", code=5).err)
+        time.sleep(5)  # longer than the agents leave a pause of their own
+        self.assertTrue(self.pooler.is_paused())
+        self.assertFalse(self.poolers[1].is_paused())
+        self.pooler.console("RESUME")
+        self.assertIs(self.cluster.primary(), self.primary)
+
+    def test_restarted_pooler_is_repointed(self):
+        if self.primary.name == "p1":  # where it points after a start
+            self.pgcm("switchover", "--yes")
+        self.pooler.kill()
+        before = self.servers()
+        self.assertIn("could not connect to the console of pooler b1", self.pgcm("switchover", "--yes", code=5).err)
+        self.assertEqual(self.servers(), before)
+        until("an alert", lambda: "pooler_failed" in [alert["code"] for alert in self.cluster.status()["alerts"]])
+        self.assertIn("b1", self.pgcm("pooler", "list", code=3).json["poolers"][0]["problem"])
+
+        self.pooler.start()
+        self.assert_poolers_follow(self.cluster.primary())
+        self.pgcm("status", "--wait", "--timeout", "30s")
+        self.assertEqual({row["route"] for row in self.pgcm("pooler", "list").json["poolers"]},
+                         {self.cluster.primary().name})
+
+    def test_failover_repoints_and_ends_hung_transactions(self):
+        session, _ = self.open_transaction(self.pooler)
+        self.primary.freeze_host()  # its connections stay open, as after a loss of power
+        new = self.cluster.wait_primary(self.primary)
+        self.assert_poolers_follow(new)
+        self.assertTrue(session.is_over())
+
+        self.primary.thaw_host()
+        self.assertIs(self.cluster.healthy(), new)
+        self.assertNotIn(f"at {self.primary.name}", self.primary.log().rpartition("fence")[2])
+        self.assert_poolers_follow(new)
+
+    def test_pause_ends_when_its_holder_dies(self):
+        self.pgcm("config", "set", "timing.drain_timeout=30s")
+        for number in (signal.SIGKILL, signal.SIGSTOP):
+            primary = self.cluster.healthy()
+            self.pgcm("status", "--wait", "--timeout", "60s")
+            session, _ = self.open_transaction(self.pooler)
+            command = self.begin("switchover", "--yes")
+            until("the pause begins", lambda: all(pooler.is_paused() for pooler in self.poolers))
+            command.kill()
+            primary.agent.send_signal(number)
+            until("the pause ends", lambda: not any(pooler.is_paused() for pooler in self.poolers), 20)
+            session.close()
+            self.cluster.kill_agents(primary)
+            self.cluster.start_agents(primary)
+            self.assert_poolers_follow(self.cluster.healthy())
+        self.pgcm("status", "--wait", "--timeout", "60s")
+        self.pgcm("config", "unset", "timing.drain_timeout")
+
+    def test_bad_pooler_changes_nothing(self):
+        before = self.pgcm("config", "show").out
+        third = Pooler(self.cluster, 3, "--database", "postgres", "--database", 'odd "name"')
+        self.addCleanup(third.kill)
+        for conninfo, code, message in (
+                (f"host={third.host} port=1", 5, "could not connect"),
+                (f"{third.conninfo} user=app", 5, "could not connect"),
+                (f"{third.conninfo} password=x", 2, "has a password"),
+                ("port=6432", 2, "names no host"),
+                (f"host={self.primary.host} port={self.primary.port}", 5, "could not connect")):
+            self.assertIn(message, self.pgcm("pooler", "add", "b3", conninfo, code=code).err)
+        for file in third.dir.glob("pgcm-*.ini"):
+            file.unlink()
+        self.assertIn("could not load", self.pgcm("pooler", "add", "b3", third.conninfo, code=5).err)
+        self.assertIn("not a pooler", self.pgcm("pooler", "remove", "b3", code=2).err)
+        third.write_files()
+        self.pgcm("pooler", "add", "b3", third.conninfo, "--dry-run")
+        self.assertEqual(self.pgcm("config", "show").out, before)
+
+        self.pgcm("pooler", "add", "b3", third.conninfo)
+        self.assertEqual(third.writes_to(), self.primary.host)
+        self.assertIn('odd "name"', [row["name"] for row in third.console("SHOW DATABASES")])
+        self.assertIn(third.host, self.pgcm("dsn", "--pooler", node=self.cluster["p3"]).out)
+        self.pgcm("pooler", "remove", "b3")
+        self.assertEqual([row["name"] for row in self.pgcm("pooler", "list").json["poolers"]], ["b1", "b2"])
+
+
+class KilledAgent(PooledCluster):
+    """An agent dies at each step of a switchover from the pause on, and stays down until the pooler runs again."""
+
+    def test_each_step(self):
+        told = self.cluster.base / "told"
+        told.mkdir(mode=0o777)
+        told.chmod(0o777)
+        self.cluster.end_agents()
+        self.cluster.use_agents(MORTAL, {"PGCM_MORTAL": str(told)})
+        self.cluster.start_agents()
+
+        steps = [("old", f"switchover {step} running")
+                 for step in ("stop", "keep_down", "received", "hand_over", "promoted", "return")]
+        steps += [("new", f"promote {step} running") for step in ("promote", "wait")]
+        for who, step in steps:
+            old = self.cluster.healthy()
+            self.pgcm("status", "--wait", "--timeout", "60s")
+            new = next(node for node in self.cluster if node is not old)
+            victim = old if who == "old" else new
+            with Pgbench(self.cluster, self.pooler.dsn) as bench:
+                (told / f"{victim.name}.dies").write_text(step)
+                self.begin("switchover", "--yes", "--to", new.name)
+                until(f"the agent dies at {step}", lambda: victim.agent.poll() is not None)
+                until(f"the pause ends after {step}", lambda: not self.pooler.is_paused(), 20)
+                (told / f"{victim.name}.dies").unlink(missing_ok=True)
+                self.cluster.kill_agents(victim)
+                self.cluster.start_agents(victim)
+                primary = self.cluster.healthy()
+                self.assert_poolers_follow(primary)
+            self.assertEqual(bench.lost(primary), set(), step)
+            print(f"{step}: {primary.name} is primary, {bench.errors.count('aborted in')} clients failed", flush=True)
+
+
+if __name__ == "__main__":
+    main()
