@@ -252,6 +252,18 @@ const KeyedWords& server_words() {
          [](Line& line, const std::string& value) {
              line.node.truth.hba_rules = {{1, value, false}};
          }},
+        {"maintenance",  // why it was paused
+         [](Line& line, const std::string& value) {
+             line.policy.maintenance = value;
+             line.policy.nofailover = true;
+         }},
+        {"planned",  // an operation of alice, as TITLE or TITLE:STEP, or none
+         [](Line& line, const std::string& value) {
+             const auto parts = line.words.parts(value, ':');
+             auto& planned = line.node.truth.planned;
+             planned = PlannedSummary{"id", parts.at(0), "alice", wall(1h), parts.size() > 1 ? parts.at(1) : ""};
+             if (value == "none") planned.reset();
+         }},
         {"says", [](Line& line, const std::string& value) { line.node.says = value; }},
         // A new client.
         {"meets", [](Line& line, const std::string& value) { line.node.truth.sqlstate = value; }},

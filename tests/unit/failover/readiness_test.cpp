@@ -81,6 +81,39 @@ TEST_F(Readiness, OnlyRulesThatLockClientsOutMustBeEqual) {
     EXPECT_EQ(alerts(), "hba_differs b;");
 }
 
+TEST_F(Readiness, AFailedPoolerIsAnAlertOfTheHost) {
+    const auto message = with_host_alerts("rules", {{AlertCode::pooler_failed, Severity::warning, {}, {}}});
+    a().rules = {{agent_session(c().node), message}};
+    EXPECT_EQ(alerts(), "pooler_failed c;");
+}
+
+TEST_F(Readiness, MaintenanceIsANoticeAlsoWithoutAPrimary) {
+    policy.nodes[2].maintenance = "alice: new disk";
+    const Alerts notice{{AlertCode::maintenance, Severity::notice, called("c"), {{"why", "alice: new disk"}}}};
+    EXPECT_EQ(assess_readiness(view, policy), notice);
+    stop(a());
+    stop(c());
+    EXPECT_EQ(assess_readiness(view, policy), notice);
+    policy.nodes.pop_back();
+    EXPECT_EQ(alerts(), "");
+}
+
+TEST_F(Readiness, APlannedOperationIsScheduledUntilItsFirstStep) {
+    const auto notice = [](const std::string& phase, const Fact& detail) {
+        const Facts facts{{"title", "switchover"}, {"by", "alice"}, {"state", phase}, detail};
+        return Alerts{{AlertCode::operation_planned, Severity::notice, std::nullopt, facts}};
+    };
+    b().planned = PlannedSummary{"id", "switchover", "alice", WallTime{1h}, ""};
+    EXPECT_EQ(assess_readiness(view, policy), Alerts{}) << "only the primary's catalog is current";
+
+    a().planned = b().planned;
+    EXPECT_EQ(assess_readiness(view, policy), notice("scheduled", {"not_before", format_time(WallTime{1h})}));
+    a().planned->step = "drain";
+    EXPECT_EQ(assess_readiness(view, policy), notice("in progress", {"step", "drain"}));
+    a().planned = PlannedSummary{"id", "switchover", "alice", std::nullopt, ""};
+    EXPECT_EQ(assess_readiness(view, policy), notice("in progress", {"step", ""}));
+}
+
 TEST_F(Readiness, AlertsOfAReload) {
     std::string names;
     for (const auto& [code, name] : enum_names<AlertCode>)

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "failover/update_state.hpp"
 #include "model/sync_set.hpp"
 
 namespace pgcm::failover {
@@ -167,6 +168,80 @@ TEST(SyncNames, leave_out_whom_no_commit_waits_for) {
     EXPECT_EQ(cluster.names().change_to, "FIRST 1 (\"c\")");
     cluster.policy.sync_mode = SyncMode::quorum;
     EXPECT_EQ(cluster.names().change_to, "ANY 1 (\"c\")");
+}
+
+// The last standby is in maintenance.
+struct Maintained : Cluster {
+    Maintained(const std::vector<std::string>& standbys, bool strict) : Cluster(standbys) {
+        policy.sync_mode = SyncMode::quorum;
+        policy.sync_strict = strict;
+        policy.nodes.back().maintenance = "alice";
+    }
+};
+
+TEST(SyncNames, leave_out_a_node_in_maintenance) {
+    for (const bool strict : {false, true}) {
+        Maintained cluster({"b", "c"}, strict);
+        cluster.view.nodes[0].synchronous_standby_names = R"(ANY 1 ("b", "c"))";
+        EXPECT_EQ(cluster.names().change_to, R"(ANY 1 ("b"))");
+        cluster.policy.sync_mode = SyncMode::automatic;
+        EXPECT_EQ(cluster.names().change_to, R"(FIRST 1 ("b"))") << "'*' would match it";
+    }
+}
+
+TEST(SyncNames, strict_waits_for_a_node_in_maintenance_while_too_few_others_stream) {
+    Maintained cluster({"b", "c", "d"}, true);
+    cluster.policy.sync_count = 2;
+    EXPECT_EQ(cluster.names().change_to, R"(ANY 2 ("b", "c"))");
+    cluster.view.nodes[1].reach = Reach::refused;
+    EXPECT_EQ(cluster.names().change_to, R"(ANY 2 ("b", "c", "d"))");
+    cluster.view.nodes.erase(cluster.view.nodes.begin() + 1);
+    EXPECT_EQ(cluster.names().change_to, R"(ANY 2 ("b", "c", "d"))") << "b is not in the view";
+}
+
+// PostgreSQL accepts no acknowledgement from a standby in the state "catchup".
+TEST(SyncNames, strict_waits_for_a_node_in_maintenance_until_the_other_has_caught_up) {
+    Maintained cluster({"b", "c"}, true);
+    auto& replicas = *cluster.view.nodes[0].replicas;
+    replicas.at(0).state = "catchup";
+    EXPECT_EQ(cluster.names().change_to, R"(ANY 1 ("b", "c"))");
+    std::swap(replicas.at(0).state, replicas.at(1).state);
+    EXPECT_EQ(cluster.names().change_to, R"(ANY 1 ("b"))");
+}
+
+TEST(SyncNames, lack_a_standby_for_its_maintenance_only_without_strict) {
+    for (const bool strict : {false, true}) {
+        Maintained cluster({"b"}, strict);
+        cluster.view.local = cluster.policy.local = named("primary");
+        EXPECT_EQ(update_state({}, cluster.view, cluster.policy).unsynced_since.has_value(), !strict);
+        cluster.policy.nodes[1].maintenance.clear();
+        EXPECT_FALSE(update_state({}, cluster.view, cluster.policy).unsynced_since);
+    }
+}
+
+TEST(SyncNames, strict_never_waits_for_fewer_standbys_because_of_maintenance) {
+    EXPECT_EQ(Maintained({"b"}, true).names().change_to, R"(ANY 1 ("b"))");
+
+    Maintained cluster({"b", "c"}, true);
+    cluster.policy.nodes[1].synchronous = false;
+    EXPECT_EQ(cluster.names().change_to, R"(ANY 1 ("c"))");
+    cluster.policy.nodes[1].synchronous = true;
+    cluster.policy.nodes[1].maintenance = "bob";
+    EXPECT_EQ(cluster.names().change_to, R"(ANY 1 ("b", "c"))");
+}
+
+TEST(SyncNames, without_strict_give_up_the_only_standby_for_its_maintenance) {
+    Maintained cluster({"b"}, false);
+    cluster.view.nodes[0].synchronous_standby_names = R"(ANY 1 ("b"))";
+    cluster.view.local = cluster.policy.local = named("primary");
+    cluster.state = update_state(cluster.state, cluster.view, cluster.policy);
+    cluster.view.at += cluster.policy.sync_degrade_after;
+    EXPECT_EQ(cluster.names().change_to, "");
+}
+
+TEST(SyncNames, of_a_future_primary_include_a_node_in_maintenance) {
+    const Maintained cluster({"b", "c"}, true);
+    EXPECT_EQ(sync_names_when_primary(named("b"), cluster.state, cluster.policy), R"(ANY 1 ("primary", "c"))");
 }
 
 TEST(SyncNames, are_not_touched_when_off) {
