@@ -16,7 +16,7 @@ struct Case {
 const char* const timing_keys =
     " | [timing] takes scan_period, probe_timeout, failover_after, suspect_after, sick_after, conflict_after, "
     "primary_start_timeout, "
-    "follow_check_after, command_timeout";
+    "follow_check_after, command_timeout, drain_timeout";
 const std::string unknown_key =
     std::string{"f:10:1: timing.scan_perod: there is no such key; the nearest is scan_period"} + timing_keys;
 const std::string misplaced_key =

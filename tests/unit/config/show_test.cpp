@@ -96,7 +96,8 @@ stop = ["a", "b"]
                                           {"follows", nullptr},
                                           {"delay_ms", 0},
                                           {"reads", true},
-                                          {"slot", nullptr}}));
+                                          {"slot", nullptr},
+                                          {"maintenance", nullptr}}));
     EXPECT_EQ(document["timing"]["scan_period_ms"], 1000);
     EXPECT_EQ(document["lease"]["ttl_ms"], 7000);
     EXPECT_EQ(document["failover"]["max_lag_bytes"], 1024);
