@@ -73,10 +73,8 @@ Result<void> check_layout(const agent::PoolerLayout& layout) {
     };
     if (!is_absolute(layout.directory) || has_control(layout.directory))
         return fail(ErrorCode::usage, "--dir must be an absolute path", "for example /etc/pgbouncer");
-    if (std::ranges::any_of(layout.databases, has_control))
-        return fail(ErrorCode::usage, "--database: a name is empty or has a control character");
-    if (std::ranges::any_of(layout.databases, [](const std::string& name) { return name.find('\'') != name.npos; }))
-        return fail(ErrorCode::usage, "--database: PgBouncer's file cannot hold a name with a single quote",
+    if (!std::ranges::all_of(layout.databases, agent::is_pooler_database_name))
+        return fail(ErrorCode::usage, "--database: PgBouncer's file takes only letters, digits and _.- in a name",
                     "leave --database out: then every database is served");
     return {};
 }

@@ -112,8 +112,9 @@ class Planned(PooledCluster):
 
     def test_bad_pooler_changes_nothing(self):
         before = self.pgcm("config", "show").out
-        third = Pooler(self.cluster, 3, "--database", "postgres", "--database", 'odd "name"')
+        third = Pooler(self.cluster, 3, "--database", "postgres", "--database", "shop-2.eu")
         self.addCleanup(third.kill)
+        self.pgcm("config", "pgbouncer", "--database", 'odd "name"', code=2)
         for conninfo, code, message in (
                 (f"host={third.host} port=1", 5, "could not connect"),
                 (f"{third.conninfo} user=app", 5, "could not connect"),
@@ -131,7 +132,7 @@ class Planned(PooledCluster):
 
         self.pgcm("pooler", "add", "b3", third.conninfo)
         self.assertEqual(third.writes_to(), self.primary.host)
-        self.assertIn('odd "name"', [row["name"] for row in third.console("SHOW DATABASES")])
+        self.assertIn("shop-2.eu", [row["name"] for row in third.console("SHOW DATABASES")])
         self.assertIn(third.host, self.pgcm("dsn", "--pooler", node=self.cluster["p3"]).out)
         self.pgcm("pooler", "remove", "b3")
         self.assertEqual([row["name"] for row in self.pgcm("pooler", "list").json["poolers"]], ["b1", "b2"])

@@ -40,19 +40,18 @@ std::string database_entry(std::string_view name, const Address& address) {
     return fmt::format("{} = host={} port={}\n", name, address.host, address.port);
 }
 
-// PgBouncer's parser takes single quotes and has no escape, whatever its manual says.
-std::string database_key(const std::string& name) {
-    const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_'; };
-    return std::ranges::all_of(name, is_plain) ? name : "'" + name + "'";
-}
-
 std::string route_entries(const Address& address, const std::vector<std::string>& databases) {
     std::string text = databases.empty() ? database_entry("*", address) : "";
-    for (const auto& name : databases) text += database_entry(database_key(name), address);
+    for (const auto& name : databases) text += database_entry(name, address);
     return text + database_entry(route_database, address);
 }
 
 }  // namespace
+
+bool is_pooler_database_name(std::string_view name) {
+    const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '.' || c == '-'; };
+    return !name.empty() && std::ranges::all_of(name, is_plain);
+}
 
 Address client_address(const config::Node& node) {
     return node.conninfo.addresses().front();

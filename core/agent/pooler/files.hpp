@@ -16,6 +16,9 @@ inline constexpr std::string_view route_database = "pgcm_primary", node_database
 Address client_address(const config::Node& node);
 std::string route_file_name(const Address& address);
 
+// PgBouncer 1.18 reads no quoted name in [databases] (FACTS.md 49).
+bool is_pooler_database_name(std::string_view name);
+
 struct PoolerLayout {
     std::string directory = "/etc/pgbouncer";  // has pgbouncer.ini
     std::vector<std::string> databases{};      // empty: all
