@@ -114,9 +114,9 @@ Command add_config(CLI::App& app, Options& options) {
                 if (pgbouncer.app->parsed()) return pgbouncer.run();
                 if (imports->parsed()) return import(*path, options);
                 if (inits->parsed()) return init(*conninfo, options);
-                return fail(ErrorCode::usage, "pgcm config requires a subcommand",
-                            "pgcm config check, pgcm config show, pgcm config set KEY=VALUE, pgcm config import FILE, "
-                            "or pgcm config init");
+                return fail(
+                    ErrorCode::usage, "pgcm config requires a subcommand",
+                    "pgcm config check, show, set KEY=VALUE, unset KEY, import FILE, init, haproxy or pgbouncer");
             }};
 }
 

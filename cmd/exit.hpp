@@ -26,11 +26,12 @@ inline constexpr std::array exit_meanings{
     ExitMeaning{done, "what was asked for is done; status: the cluster is healthy"},
     ExitMeaning{failed, "it was tried and did not work, or a deadline passed"},
     ExitMeaning{usage, "the command line, the configuration or a file that was given is wrong; nothing was changed"},
-    ExitMeaning{degraded, "status: the cluster works, but there is an alert"},
+    ExitMeaning{degraded, "status: the cluster works, but there is an alert; pooler list: a pooler has a problem"},
     ExitMeaning{no_primary, "status: there is no primary, or more than one"},
     ExitMeaning{refused, "refused by a safety rule, which the message names; nothing was changed"},
-    ExitMeaning{busy, "another pgcm already works on this node"},
-    ExitMeaning{interrupted, "SIGINT ended it; watch and serve end with 0 on it"},
+    ExitMeaning{busy, "another pgcm already works on this node, or another operation is planned"},
+    ExitMeaning{interrupted,
+                "SIGINT ended it, or its planned operation was cancelled; watch and serve end with 0 on it"},
 };
 
 constexpr int exit_of(ErrorCode code) {

@@ -58,7 +58,8 @@ std::string grants_sql(int server_version) {
     const std::string of_mark =
         server_version < first_with_parameter_grants
             ? "NULL"
-            : "json_build_object('pgcm.promotion', has_parameter_privilege('pgcm.promotion', 'SET'))";
+            : "json_build_object('pgcm.promotion', has_parameter_privilege('pgcm.promotion', 'SET'), "
+              "'pgcm.operation', has_parameter_privilege('pgcm.operation', 'SET'))";
     return fmt::format(R"(
   (SELECT json_build_object('superuser', rolsuper, 'replication', rolreplication,
       'roles', (SELECT json_object_agg(r.rolname, pg_has_role(r.oid, 'USAGE')) FROM pg_roles r WHERE r.rolname IN ({})),

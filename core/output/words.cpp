@@ -333,8 +333,8 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "pg_hba.conf of {node|a standby} could lock clients out after a failover[: the rule in line {line} on {only_on} "
      "exists only there]; make the rules equal, and run SELECT pg_reload_conf()"},
     {AlertCode::binary_replaced,
-     "the server of {node|a node} runs from a binary that was replaced or deleted; restart it with `pgcm restart "
-     "NODE`"},
+     "the server of {node|a node} runs from a binary that was replaced or deleted; run `pgcm restart --rolling "
+     "--pending`"},
     {AlertCode::wal_unarchived,
      "{node|a node} has saved WAL files that are missing in the archive[, in {path}]; archive them, then delete their "
      "directory, which `pgcm history` names there"},

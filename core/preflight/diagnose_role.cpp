@@ -69,6 +69,8 @@ void check_parameters(PreflightContext& context, const Grants& grants) {
         missing(context, notice, "ALTER SYSTEM ON PARAMETER " + logical, "logical replication after a failover");
     if (!refused(grants.settable, {"pgcm.promotion"}).empty())
         missing(context, critical, "SET ON PARAMETER \"pgcm.promotion\"", "writing the promotion marker");
+    if (!refused(grants.settable, {"pgcm.operation"}).empty())
+        missing(context, notice, "SET ON PARAMETER \"pgcm.operation\"", "rolling restarts, maintenance and upgrades");
 }
 
 // Any role with CONNECT can take an advisory lock (FACTS.md 30).

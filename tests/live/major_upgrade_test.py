@@ -21,7 +21,8 @@ class MajorUpgrade(PooledCluster):
         return [int(node.value("SHOW server_version_num")) // 10000 for node in self.cluster]
 
     def copies(self):
-        return sorted(str(path.parent.relative_to(self.cluster.dir)) for path in self.cluster.dir.glob("*/*/PG_VERSION"))
+        folder = self.cluster.dir
+        return sorted(str(path.parent.relative_to(folder)) for path in folder.glob("*/*/PG_VERSION"))
 
     def settle(self, version):
         """Healthy on that version, with no worker left. Returns the primary."""

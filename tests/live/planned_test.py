@@ -59,11 +59,15 @@ class RollingRestart(PlannedWork):
         self.assertEqual(self.restarted_since(before), [standby.name])
         self.assertEqual(standby.value("SHOW max_files_per_process"), "900")
 
+        standby.sql("ALTER SYSTEM RESET max_files_per_process")
+        self.pgcm("restart", "--rolling", "--pending", "--yes")
+        self.assertEqual(standby.value("SHOW max_files_per_process"), "1000")
+
     def test_settings_restart_in_both_directions_without_errors(self):
         with Pgbench(self.cluster, self.pooler.dsn) as bench:
             for value in ("120", "100"):
-                self.assertEqual(self.pgcm("settings", f"max_connections={value}", "--restart", "--yes").json["settings"],
-                                 [])
+                done = self.pgcm("settings", f"max_connections={value}", "--restart", "--yes")
+                self.assertEqual(done.json["settings"], [])
                 self.assertEqual([node.value("SHOW max_connections") for node in self.cluster], 3 * [value])
                 bench.wait_rows()
         bench.assert_unharmed(self)
@@ -161,7 +165,8 @@ class Maintenance(PlannedWork):
         self.assertEqual(self.alerts("operation_planned"), [])
 
         self.pgcm("switchover", "--to", target.name, "--at", "1h", "--yes")
-        self.assertRegex(self.pgcm("status", "--wait", "--table").out, f"switchover to {target.name}.* is scheduled for")
+        shown = self.pgcm("status", "--wait", "--table").out
+        self.assertRegex(shown, f"switchover to {target.name}.* is scheduled for")
         self.pgcm("switchover", "--at", "2h", "--yes", code=6)
         self.pgcm("switchover", "--cancel", node=target)
         self.assertEqual(self.alerts("operation_planned"), [])

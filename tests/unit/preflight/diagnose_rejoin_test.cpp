@@ -108,6 +108,14 @@ TEST(DiagnoseRejoin, grants) {
     EXPECT_EQ(one.found(), "");
 }
 
+TEST(DiagnoseRejoin, the_grant_for_planned_operations) {
+    Healthy one;
+    one.grants().settable["pgcm.operation"] = false;
+    EXPECT_EQ(one.found(),
+              "notice grant_missing a grant=SET ON PARAMETER \"pgcm.operation\" purpose=rolling restarts, maintenance "
+              "and upgrades role=pgcm\n");
+}
+
 TEST(DiagnoseRejoin, before_15_a_superuser_is_needed) {
     Healthy one;
     for (std::size_t i = 0; i < 3; ++i) one.node(i).server_version = 140010;
