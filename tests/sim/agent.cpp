@@ -23,10 +23,12 @@ Policy policy_of(const Setting& s, int local, const Members& members) {
     Policy policy;
     policy.cluster = "sim";
     policy.local = node_name(local);
-    for (int i = 0; i < s.nodes; ++i)
-        if (members.has(i))
-            policy.nodes.push_back(
-                {node_name(i), 100, false, {{node_name(i).str(), 5432}}, Setting::has(members.counted, i)});
+    for (int i = 0; i < s.nodes; ++i) {
+        if (!members.has(i)) continue;
+        policy.nodes.push_back(
+            {node_name(i), 100, s.is_unpromotable(i), {{node_name(i).str(), 5432}}, Setting::has(members.counted, i)});
+        if (Setting::has(s.maintenance, i)) policy.nodes.back().maintenance = "paused";
+    }
     policy.members = members.edition;
     for (int i = s.nodes; i < s.nodes + s.witnesses; ++i)
         if (members.has(i)) policy.witnesses.push_back(node_name(i));

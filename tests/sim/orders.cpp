@@ -119,7 +119,7 @@ bool World::all_is_well(int primary) const {
 
 void World::expect_switchover(const SwitchoverRequest& request) {
     const int to = request.to.str()[0] - 'a';
-    if (server(to).streams_from != request.from.str()[0] - 'a') return;
+    if (server(to).streams_from != request.from.str()[0] - 'a' || setting.is_unpromotable(to)) return;
     schedule.after(quiet, [this, to, asked = schedule.now()] {
         const auto& operation = agents[static_cast<std::size_t>(to)]->failover().state().operation;
         const bool promotes = operation == name_of(ActionKind::promote);  // which may take long

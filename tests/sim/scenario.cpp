@@ -218,6 +218,13 @@ void draw_adopted(Scenario& scenario) {
     setting.late_names = dice.chance(0.5);
 }
 
+void draw_unpromotable(Scenario& scenario) {
+    Dice dice{scenario.seed ^ 0x9A05ED};
+    auto& setting = scenario.setting;
+    auto& nodes = dice.chance(0.5) ? setting.maintenance : setting.nofailover;
+    nodes = static_cast<char>('b' + dice.below(setting.nodes - 1));
+}
+
 // One thing after the other, the next when the cluster is whole again: without votes nobody can tell apart what two
 // faults at once leave behind, and the manual promises nothing then.
 Scenario draw_without_lease(std::uint64_t seed) {
@@ -426,10 +433,11 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
     Dice dice{seed};
     Scenario scenario;
     scenario.seed = seed;
-    const bool is_new = worlds == Worlds::defaults;
+    const bool is_new = worlds == Worlds::defaults || worlds == Worlds::maintained;
     scenario.setting = is_new ? draw_new_cluster(dice) : draw_setting(dice, forging);
     if (!is_new) draw_ttl(scenario);
     if (worlds == Worlds::adopted) draw_adopted(scenario);
+    if (worlds == Worlds::maintained) draw_unpromotable(scenario);
     if (Dice other{seed ^ 0x12}; !is_new && scenario.setting.strict && other.chance(0.3))
         scenario.setting.older = static_cast<char>('a' + other.below(scenario.setting.nodes));
     const Time until = 2500ms + Time{dice.between(2s, 9s)};

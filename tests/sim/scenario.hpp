@@ -92,6 +92,9 @@ struct Setting {
     std::string unreadable;  // pgcm's role is no member of pg_monitor there
     std::string older;       // PostgreSQL 12 runs there, which cannot promise: the lease decides
     std::string outside;     // no members at first: standbys without an agent, and witnesses
+    // Standbys, as letters, that are never promoted.
+    std::string nofailover;
+    std::string maintenance;  // after `pgcm pause NODE`: commits wait for them only as a last resort
     // Commits go on waiting by the old synchronous_standby_names for a while after the new ones are shown.
     bool late_names = false;
     bool calm = false;  // nothing in it is a reason for a failover
@@ -101,6 +104,7 @@ struct Setting {
     bool by_promises() const {
         return (strict || strict_varies()) && quorum == Quorum::majority && unreadable.empty() && older.empty();
     }
+    bool is_unpromotable(int node) const { return has(nofailover, node) || has(maintenance, node); }
     int sync_count_of(int node) const { return has(two_syncs, node) ? 2 : 1; }
     static bool has(const std::string& nodes, int node) {
         return nodes.find(static_cast<char>('a' + node)) != std::string::npos;
@@ -128,6 +132,7 @@ enum class Worlds {
     witnessed,  // while witnesses come and go
     reconfigured,  // while cluster-wide keys change
     defaults,      // strict, as `pgcm init` and `pgcm join` leave a cluster; half of them with the default timings
+    maintained,    // the same with a standby that is in maintenance or nofailover
     calm,          // an hour with the default timings, and what every cluster must bear without a failover
 };
 Scenario draw(std::uint64_t seed, Worlds worlds = Worlds::usual);

@@ -61,6 +61,10 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.older = value;
     else if (key == "outside")
         s.outside = value;
+    else if (key == "nofailover")
+        s.nofailover = value;
+    else if (key == "maintenance")
+        s.maintenance = value;
     else if (key == "late_names")
         s.late_names = value == "1";
     else if (key == "reconfigured")
@@ -100,6 +104,8 @@ std::string write(const Scenario& scenario) {
     if (!s.unreadable.empty()) out << " unreadable=" << s.unreadable;
     if (!s.older.empty()) out << " older=" << s.older;
     if (!s.outside.empty()) out << " outside=" << s.outside;
+    if (!s.nofailover.empty()) out << " nofailover=" << s.nofailover;
+    if (!s.maintenance.empty()) out << " maintenance=" << s.maintenance;
     if (s.late_names) out << " late_names=1";
     if (s.reconfigured != Reconfigured::nothing) out << " reconfigured=" << name_of(s.reconfigured);
     if (s.calm) out << " calm=1";
