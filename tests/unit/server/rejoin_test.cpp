@@ -9,6 +9,7 @@
 
 #include "os/process.hpp"
 #include "os/server_processes.hpp"
+#include "stand_in.hpp"
 #include "two_nodes.hpp"
 
 namespace pgcm::server {
@@ -397,12 +398,25 @@ TEST_F(RejoinTest, ADryRunTellsTheSameAndDoesNothing) {
     EXPECT_EQ(steps_of(rejoined(p1, to(p2))), names);
 }
 
+std::optional<int> own_pg_basebackup() {
+    for (const auto& entry : std::filesystem::directory_iterator{"/proc"}) {
+        const int pid = std::atoi(entry.path().filename().c_str());
+        if (pid > 0 && parent_process(pid) == ::getpid() && program_of(pid).ends_with("/pg_basebackup")) return pid;
+    }
+    return std::nullopt;
+}
+
 TEST_F(RejoinTest, ACancelledRejoinCanBeGoneOnWith) {
     diverge();
+    p1.settings.max_rate = 512 * 1024;  // so that the copy does not end by itself
+    p1.rebuild();
     asio::cancellation_signal cancel;
+    std::optional<int> copier;
     auto site = p1.site();
     site.progress = [&](const Step& now) {
-        if (now.name == "pg_basebackup" && now.total_bytes) cancel.emit(asio::cancellation_type::terminal);
+        if (now.name != "pg_basebackup" || !now.total_bytes || copier) return;
+        copier = own_pg_basebackup();
+        cancel.emit(asio::cancellation_type::terminal);
     };
     bool ended = false;
     asio::co_spawn(loop.context(), rejoin(site, to(p2, Method::basebackup)),
@@ -418,7 +432,13 @@ TEST_F(RejoinTest, ACancelledRejoinCanBeGoneOnWith) {
     ASSERT_TRUE(file && *file);
     EXPECT_EQ((*file)->step, "pg_basebackup");
     EXPECT_EQ((*file)->attempts, 1);
-    EXPECT_EQ(p2.ask("SELECT count(*) FROM pg_stat_replication WHERE state = 'backup'"), "0");
+    ASSERT_TRUE(copier);
+    EXPECT_TRUE(test::ended(*copier));
+    // The walsender ends only when it next uses the connection.
+    p2.wait_for("SELECT count(*) FROM pg_stat_replication WHERE state = 'backup'", "0");
+
+    p1.settings.max_rate.reset();
+    p1.rebuild();
     rejoined(p1, to(p2, Method::basebackup));
     expect_follows(p1, p2);
     EXPECT_TRUE(beside(p1).empty());
