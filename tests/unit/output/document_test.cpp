@@ -22,8 +22,8 @@ using Json = nlohmann::ordered_json;
     [[maybe_unused]] const auto& [h1, h2, h3, h4, h5, h6, h7, h8, h9, h10, h11, h12, h13, h14, h15, h16] = LocalHost{};
     [[maybe_unused]] const auto& [o1, o2, o3, o4, o5, o6, o7, o8, o9, o10, o11, o12, o13, o14, o15, o16, o17, o18, o19,
                                   o20, o21, o22, o23, o24, o25, o26, o27, o28, o29, o30, o31, o32, o33, o34, o35, o36,
-                                  o37, o38, o39, o40, o41, o42, o43, o44, o45, o46, o47, o48, o49, o50, o51, o52, o53] =
-        Observation{};
+                                  o37, o38, o39, o40, o41, o42, o43, o44, o45, o46, o47, o48, o49, o50, o51, o52, o53,
+                                  o54] = Observation{};
     [[maybe_unused]] const auto& [w1, w2, w3, w4, w5, w6] = WalReceiver{};
     [[maybe_unused]] const auto& [r1, r2, r3, r4, r5, r6, r7] = Replica{};
     [[maybe_unused]] const auto& [l1, l2, l3, l4, l5, l6] = Slot{};
@@ -33,7 +33,7 @@ using Json = nlohmann::ordered_json;
                                   s37, s38, s39, s40, s41, s42, s43, s44, s45, s46, s47] = State{};
     [[maybe_unused]] const auto& [p1, p2, p3, p4, p5, p6, p7, p8, p9, p10, p11, p12, p13, p14, p15, p16, p17, p18, p19,
                                   p20, p21, p22, p23, p24, p25, p26, p27, p28, p29] = Policy{};
-    [[maybe_unused]] const auto& [n1, n2, n3, n4, n5, n6, n7, n8, n9] = NodePolicy{};
+    [[maybe_unused]] const auto& [n1, n2, n3, n4, n5, n6, n7, n8, n9, n10] = NodePolicy{};
     [[maybe_unused]] const auto& [d1, d2, d3, d4, d5, d6, d7, d8] = Decision{};
     [[maybe_unused]] const auto& [j1, j2, j3, j4, j5, j6, j7, j8, j9, j10, j11, j12] = Word{};
     [[maybe_unused]] const auto& [k1, k2, k3, k4] = Promoted{};
@@ -48,6 +48,7 @@ using Json = nlohmann::ordered_json;
     [[maybe_unused]] const auto& [z1, z2, z3, z4] = Pause{};
     [[maybe_unused]] const auto& [q1, q2, q3, q4, q5, q6, q7, q8] = SwitchoverRequest{};
     [[maybe_unused]] const auto& [b1, b2, b3] = TriedSwitchover{};
+    [[maybe_unused]] const auto& [id, title, by, not_before, step] = PlannedSummary{};
 }
 
 TEST(Document, ViewComesBackWhole) {
@@ -117,6 +118,14 @@ TEST(Document, StatePolicyAndDecisionComeBackWhole) {
     EXPECT_EQ(read_policy(write_policy({}, Layout::line)).value(), Policy{});
     EXPECT_EQ(read_decision(write_decision(full_decision(), at, Layout::line), at).value(), full_decision());
     EXPECT_EQ(read_decision(write_decision({}, at, Layout::line), at).value(), Decision{});
+}
+
+TEST(Document, PlannedWorkComesBackWhole) {
+    auto record = full_record();
+    record.policy.nodes[0].maintenance = "by alice: new disk";
+    record.view.nodes[0].planned = PlannedSummary{"1", "switchover", "alice", WallTime{1000h}, ""};
+    record.view.nodes[1].planned = PlannedSummary{"2", "rolling restart", "bob", std::nullopt, "restart"};
+    EXPECT_EQ(read_record(write_record(record)).value(), record);
 }
 
 TEST(Document, StateMovesWithTheClock) {
