@@ -9,7 +9,6 @@
 namespace pgcm::cmd {
 namespace {
 
-using commands::OperationState;
 using commands::PlannedOperation;
 
 std::string state_in_words(const PlannedOperation& operation) {

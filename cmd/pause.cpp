@@ -18,7 +18,10 @@ Result<int> pause_node(const config::Config& config, const PauseArguments& argum
     if (!arguments.request.ends) {
         if (!config::is_utf8(arguments.request.why)) return fail(ErrorCode::usage, "--why is not UTF-8");
         commands::BlockingCluster cluster{config};
-        return run_planned(cluster, plan_maintenance(cluster, *node, arguments.request.why), arguments.flags, options);
+        const auto planned = plan_maintenance(cluster, *node, arguments.request.why);
+        auto flags = arguments.flags;
+        flags.asks = cluster.primary() == *node;  // clients notice only the switchover
+        return run_planned(cluster, planned, flags, options);
     }
 
     commands::CommandResult resumed{{}, {}, "resume " + node->str(), {"resume", arguments.flags.dry_run, {}}};
@@ -56,7 +59,7 @@ Command add_pause(CLI::App& app, Options& options) {
     command->add_option("node", arguments->node, "Only this node; failover stays on")->type_name("NODE");
     command->add_option("--why", arguments->request.why, "Reason, shown by pgcm status")->type_name("TEXT");
     command->add_option("--for", arguments->lasts, "End the pause after this time, e.g. 30m")->type_name("DURATION");
-    arguments->flags.add_to(*command, false);
+    arguments->flags.add_to(*command, true);
     return {command, [=, &options] { return pause(*arguments, options); }};
 }
 

@@ -75,7 +75,7 @@ _pgcm() {
             demote) flags="--to --method -n --dry-run -y --yes" ;;
             follow) flags="--to -n --dry-run" ;;
             switchover) flags="--to --at --cancel -n --dry-run -y --yes" ;;
-            pause) flags="--why --for -n --dry-run" ;;
+            pause) flags="--why --for -n --dry-run -y --yes" ;;
             resume) flags="-n --dry-run" ;;
             sync-standby) flags="-n --dry-run" ;;
             watch) flags="--once -n --dry-run" ;;

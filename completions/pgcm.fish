@@ -146,7 +146,7 @@ complete -c pgcm -n '__pgcm_at upgrade' -l set -x -d 'A setting for the new vers
 complete -c pgcm -n '__pgcm_at upgrade' -l rollback -d 'Return to the old copy, and lose the writes since the upgrade'
 complete -c pgcm -n '__pgcm_at upgrade' -l finish -d 'Delete the unused copy on all nodes'
 complete -c pgcm -n '__pgcm_at upgrade' -l abandon -d 'Leave an upgrade whose primary is lost'
-for command in init remove rebuild restart settings promote demote switchover recover upgrade 'witness remove' 'hba add' 'hba remove'
+for command in init remove rebuild restart settings promote demote switchover pause recover upgrade 'witness remove' 'hba add' 'hba remove'
     complete -c pgcm -n "__pgcm_at $command" -s y -l yes -d 'Do not prompt for confirmation'
 end
 for command in init join alter remove rebuild restart settings promote demote follow switchover pause resume sync-standby watch \

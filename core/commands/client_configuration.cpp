@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
 #include <cctype>
 
 #include "agent/pooler/files.hpp"
@@ -81,7 +82,10 @@ std::string uri_of(std::string_view scheme, const std::vector<Address>& addresse
     if (!request.user.empty()) options.emplace_back("user", request.user);
     std::erase_if(options, [](const auto& option) { return option.second.empty(); });
     const auto assignment = [](const auto& option) { return option.first + "=" + percent_encoded(option.second); };
-    return fmt::format("{}://{}/{}?{}", scheme, output::joined(addresses, bracketed, ","),
+    const auto authority = [](const Address& address) {
+        return bracketed({boost::replace_all_copy(percent_encoded(address.host), "%3A", ":"), address.port});
+    };
+    return fmt::format("{}://{}/{}?{}", scheme, output::joined(addresses, authority, ","),
                        percent_encoded(request.dbname), output::joined(options, assignment, "&"));
 }
 
@@ -90,7 +94,7 @@ Result<std::string> health_port(const config::Config& config) {
     const auto is_loopback = [](const std::string& host) {
         return host.starts_with("127.") || host.starts_with("localhost") || host.starts_with("[::1]");
     };
-    const bool is_local_cluster = is_loopback(agent::client_address(config.nodes.front()).host);
+    const bool is_local_cluster = is_loopback(bracketed(agent::client_address(config.nodes.front())));
     for (const auto& entry : config.serve.listen)
         if (!entry.starts_with("unix:") && (is_local_cluster || !is_loopback(entry)))
             return entry.substr(entry.rfind(':') + 1);

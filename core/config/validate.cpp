@@ -51,6 +51,10 @@ std::string wrong_ports(const Conninfo& conninfo) {
 
 void validate_conninfo(Reader& reader, const std::string& label, const Conninfo& conninfo, std::size_t index) {
     if (const auto wrong = wrong_ports(conninfo); !wrong.empty()) reader.fail(label, wrong, {}, index);
+    // They go into the files of HAProxy and PgBouncer.
+    for (const auto* keyword : {"host", "hostaddr", "user", "sslmode"})
+        if (conninfo.get(keyword).value_or("").find_first_of("\r\n") != std::string::npos)
+            reader.fail(label, fmt::format("{} has a line break", keyword), {}, index);
     const auto session = conninfo.get("target_session_attrs").value_or("any");
     if (session != "any")
         reader.fail(label, fmt::format("target_session_attrs={} would hide the server in one of its roles", session),

@@ -84,8 +84,8 @@ int precedence_of(const Failure& failure) {
 }
 
 // PGPASSWORD takes precedence over the password file, although it may be meant for another role.
-bool failed_with_inherited_password(const Answer<void>& login, const Conninfo& conninfo) {
-    constexpr std::string_view invalid_password = "28P01";
+bool failed_with_inherited_password(const Answer<void>& login, const Conninfo& conninfo, bool is_console) {
+    const std::string_view invalid_password = is_console ? "08P01" : "28P01";  // PgBouncer has one code for all errors
     return !login && login.error().sqlstate == invalid_password && !conninfo.get("password") &&
            environment("PGPASSWORD");
 }
@@ -157,7 +157,7 @@ asio::awaitable<Answer<void>> Session::try_addresses(Conninfo conninfo, millisec
     for (const auto& target : *targets) {
         const auto share = budget.left() / (std::ssize(*targets) - std::ssize(failures));
         auto login = co_await try_address(target.str(), share, budget.left());
-        if (failed_with_inherited_password(login, target)) {
+        if (failed_with_inherited_password(login, target, is_console_)) {
             // With an empty password, libpq reads the password file.
             login = co_await try_address(target.str() + " password=''", budget.left(), budget.left());
             if (!login) login.error().message += " (after the password in PGPASSWORD was rejected)";

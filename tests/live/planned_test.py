@@ -116,9 +116,10 @@ class Maintenance(PlannedWork):
     def test_primary_is_moved_away_and_excluded(self):
         paused = self.primary
         self.pgcm("pause", paused.name, "--dry-run")
+        self.assertIn("--yes", self.pgcm("pause", paused.name, code=2).err)
         self.assertIs(self.cluster.primary(), paused)
         with Pgbench(self.cluster, self.pooler.dsn) as bench:
-            self.pgcm("pause", paused.name, "--why", "it's a \"disk\"")
+            self.pgcm("pause", paused.name, "--why", "it's a \"disk\"", "--yes")
             primary = self.cluster.healthy()
             (other,) = set(self.cluster) - {primary, paused}
             until("commits do without it", lambda: self.synchronous(primary) == [other.name])

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """PgBouncer in front of a cluster with default settings: planned changes, failovers, and whoever dies in between."""
+import os
 import signal
 import time
+from unittest import mock
 
 from killed_switchover_test import MORTAL
-from pgbench import Pgbench
+from pgbench import APP_PASSWORD, Pgbench
 from pooler import PooledCluster, Pooler
 from scenario import main
 from waiting import Session, until
@@ -38,7 +40,7 @@ class Planned(PooledCluster):
         with Pgbench(self.cluster, self.pooler.dsn) as bench:
             session, pid = self.open_transaction(self.poolers[1])
             for words in (["switchover"], ["restart", self.primary.name], ["pause", self.primary.name]):
-                error = self.pgcm(*words, *["--yes"] * (words[0] != "pause"), code=5).err
+                error = self.pgcm(*words, "--yes", code=5).err
                 self.assertRegex(error, f"b2 did not pause within 2.* pid {pid} .*application report")
                 self.assertFalse(any(pooler.is_paused() for pooler in self.poolers))
                 bench.wait_rows()
@@ -91,6 +93,10 @@ class Planned(PooledCluster):
         self.assertIs(self.cluster.healthy(), new)
         self.assertNotIn(f"at {self.primary.name}", self.primary.log().rpartition("fence")[2])
         self.assert_poolers_follow(new)
+
+    def test_password_of_another_role_in_the_environment(self):
+        with mock.patch.dict(os.environ, PGPASSWORD=APP_PASSWORD):
+            self.assertEqual({row["problem"] for row in self.pgcm("pooler", "list").json["poolers"]}, {None})
 
     def test_pause_ends_when_its_holder_dies(self):
         self.pgcm("config", "set", "timing.drain_timeout=30s")

@@ -15,7 +15,8 @@ ordered_json time_json(const std::optional<WallTime>& time) {
 }
 
 std::optional<WallTime> read_time(const ordered_json& value) {
-    return value.is_null() ? std::nullopt : parse_time(value.get<std::string>());
+    if (value.is_null()) return std::nullopt;
+    return parse_time(value.get<std::string>()).value();
 }
 
 template <class E>

@@ -25,7 +25,7 @@ class OperationWorker {
     // Returns whether there may be another step for this process.
     Result<bool> run_next_step() {
         const auto primary = find_primary();
-        const auto is_alone = primary.and_then([this](const NodeName& node) { return take_lock(node); });
+        auto is_alone = primary.and_then([this](const NodeName& node) { return take_lock(node); });
         if (!is_alone || !*is_alone) return is_alone;
 
         auto stored =
