@@ -34,6 +34,17 @@ Result<int> pause_node(const config::Config& config, const PauseArguments& argum
     return tell(resumed, options);
 }
 
+// `pgcm resume` without a node leaves these as they are.
+void add_remaining_maintenance(OperationReport& report, const config::Config& config, const Options& options) {
+    for (const auto& node : config.nodes) {
+        if (node.maintenance.empty()) continue;
+        report.steps.push_back(commands::step_of("maintenance", "end the maintenance of " + node.name.str(),
+                                                 StepState::skipped,
+                                                 "run: pgcm resume " + shell_quoted(node.name.str())));
+        if (const auto show = progress(options)) show(report.steps.back());
+    }
+}
+
 Result<int> pause(const PauseArguments& arguments, const Options& options) {
     auto request = arguments.request;
     if (arguments.lasts) {
@@ -48,7 +59,9 @@ Result<int> pause(const PauseArguments& arguments, const Options& options) {
     if (!config) return fail(config.error());
     if (arguments.node) return pause_node(*config, arguments, options);
     request.dry_run = arguments.flags.dry_run;
-    return tell(commands::pause(*config, request), options);
+    auto result = commands::pause(*config, request);
+    if (result && request.ends) add_remaining_maintenance(result->report, *config, options);
+    return tell(result, options);
 }
 
 }  // namespace

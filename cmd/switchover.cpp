@@ -35,6 +35,9 @@ Result<int> switch_over(const SwitchoverArguments& arguments, const Options& opt
     if (arguments.to) {
         const auto target = node_named(*arguments.to, *config, "--to");
         if (!target) return fail(target.error());
+        if (const auto* node = config->find(*target); node != nullptr && !node->maintenance.empty())
+            return fail(ErrorCode::refused, target->str() + " is in maintenance (nofailover)",
+                        "pgcm resume " + shell_quoted(target->str()));
         switchover.to = *target;
     }
 

@@ -25,6 +25,10 @@ MembersRequest pooler_change(const std::string& action, NodeName name, std::opti
     return {.reconfigures = {{action, edit}}};
 }
 
+Address console_address(const config::Pooler& pooler) {
+    return postgres::Conninfo{pooler.conninfo}.set_default("port", "6432").addresses().front();
+}
+
 Result<void> check_not_in_file(const config::Config& config, const NodeName& name) {
     const auto known = std::ranges::find(config.poolers, name, &config::Pooler::name);
     if (known == config.poolers.end() || known->of_cluster) return {};
@@ -57,6 +61,11 @@ Result<MembersRequest> request_to_add(const config::Config& config, const config
     if (host.empty() || host.front() == '/')
         return fail(ErrorCode::usage, "the connection string names no host that all nodes reach",
                     "write \"host=... port=6432\"");
+    // The second PAUSE would fail, and with it every planned change.
+    for (const auto& other : config.poolers)
+        if (other.name != pooler.name && console_address(other) == console_address(pooler))
+            return fail(ErrorCode::usage, "pooler " + other.name.str() + " has this address", "pgcm pooler list");
+
     auto with_pooler = config;
     with_pooler.poolers.push_back(pooler);
     if (const auto storable = config::members_of(with_pooler, {}); !storable) return fail(storable.error());

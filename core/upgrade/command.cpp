@@ -110,12 +110,11 @@ class UpgradeCommand {
         if (!writes) return fail(writes.error());
         auto operation = commands::new_operation(OperationKind::rollback, fmt::format("rollback to {}", old_version));
         operation.steps = rollback_steps(primary_, old_version, state.at("new_version"));
-        const bool was_promoted = cluster_.view().find(primary_)->timeline != Timeline{1};
-        return carry_out(
-            operation, {},
-            loss_text(parse_time(state.at("stopped_at").get<std::string>())) +
-                fmt::format(" So far, the statistics of {} count {}{}.", primary_.str(), writes->get<std::string>(),
-                            was_promoted ? ", without those of earlier primaries" : ""));
+        // Statistics lag, and begin anew on a promoted standby, so they prove no absence of writes.
+        const auto known = writes->get<std::string>();
+        return carry_out(operation, {},
+                         loss_text(parse_time(state.at("stopped_at").get<std::string>())) +
+                             (known.empty() ? "" : " They include at least " + known + "."));
     }
 
     Result<PlannedOperation> finish() {

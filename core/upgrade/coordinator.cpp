@@ -261,7 +261,18 @@ class Coordinator {
         if (!commits) return fail(commits.error());
         if (!*commits) return fail("commits still wait for a synchronous standby", "on the standbys: pgcm history");
         resume_poolers();
-        return "writes were unavailable for " + output::duration(now() - record_.outage_began.value_or(now()));
+        const auto outage = output::duration(now() - record_.outage_began.value_or(now()));
+        return "writes were unavailable for " + outage + (goes_forward() ? "" : wait_until_streaming());
+    }
+
+    // After a switchover on the new version, the agents must first rewind the old copy of the former primary.
+    std::string wait_until_streaming() {
+        const auto all_stream = [this](const View& view) {
+            return std::ranges::all_of(view.nodes, [&](const Observation& node) {
+                return node.node == local_ || streams(node, *view.find(local_), config().policy);
+            });
+        };
+        return cluster_.wait_until(config().command_timeout, all_stream) ? "" : "; a standby does not stream yet";
     }
 
     void resume_poolers() {

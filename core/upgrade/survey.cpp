@@ -103,7 +103,7 @@ Result<std::string> describe_writes(const Copy& copy) {
     std::uint64_t total = 0;
     for (const auto& row : changed->rows)
         total += tables.emplace(std::stoull(row.at(0).value_or("0")), row.at(1).value_or(""))->first;
-    if (tables.empty()) return "no changed row";
+    if (tables.empty()) return "";
 
     std::string names;
     std::size_t count = 0;

@@ -22,7 +22,7 @@ void from_json(const nlohmann::json& json, Survey& survey);
 Result<bootstrap::HostServer> running_server(const Copy& copy);
 
 Result<Survey> survey_primary(const Copy& copy, int new_version);
-// The rows that were changed according to the statistics, in words.
+// The rows that were changed according to the statistics, in words; empty if they show none.
 Result<std::string> describe_writes(const Copy& copy);
 
 }  // namespace pgcm::upgrade

@@ -145,6 +145,7 @@ class Upgrade(MajorUpgrade):
         until("the plan names the writes", lambda: "postgres.public.kept: 77" in
               self.pgcm("upgrade", "--rollback", "--dry-run").err)
         self.assertIn("WILL BE LOST", self.pgcm("upgrade", "--rollback", "--yes").err.splitlines()[0])
+        self.assertEqual(self.cluster.streaming(self.cluster["p3"]), ["p1", "p2"])
         primary = self.settle(15)
         self.assertEqual((primary.name, primary.value("SELECT count(*) FROM kept")), ("p3", 10000))
         self.assertEqual(self.pgcm("config", "show", "--json").json["nodes"][2]["priority"], 8)

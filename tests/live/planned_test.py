@@ -126,7 +126,8 @@ class Maintenance(PlannedWork):
             until("readers do without it", lambda: paused.get("/replica")[0] == 503)
             self.assertNotIn(paused.host, self.pgcm("dsn", "--readers").out)
             self.assertIn("it's a \"disk\"", self.alerts("maintenance")[0]["text"])
-            self.assertIn("nofailover", self.pgcm("switchover", "--to", paused.name, "--yes", code=5).err)
+            self.assertIn("in maintenance", self.pgcm("switchover", "--to", paused.name, "--yes", code=5).err)
+            self.assertIn(f"pgcm resume {paused.name}", self.pgcm("resume").json["steps"][-1]["detail"])
             self.assertIn("majority", self.pgcm("pause", other.name, code=5).err)
             self.assertEqual(self.pgcm("pause", paused.name).json["steps"], [])
 

@@ -126,6 +126,7 @@ class Planned(PooledCluster):
                 (f"{third.conninfo} user=app", 5, "could not connect"),
                 (f"{third.conninfo} password=x", 2, "has a password"),
                 ("port=6432", 2, "names no host"),
+                (f"host={self.pooler.host}", 2, "b1 has this address"),
                 (f"host={self.primary.host} port={self.primary.port}", 5, "could not connect")):
             self.assertIn(message, self.pgcm("pooler", "add", "b3", conninfo, code=code).err)
         for file in third.dir.glob("pgcm-*.ini"):
