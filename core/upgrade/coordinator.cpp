@@ -324,7 +324,7 @@ class Coordinator {
         }
         if (auto released = host_.release_agent(); !released) return released;
 
-        cluster_.wait_until(hold_timeout, [this](const View& view) {
+        cluster_.wait_until(hold_timeout, [](const View& view) {
             return std::ranges::all_of(view.servers(), [&](const Observation* node) {
                 return has_session(*view.local_node(), agent_session(node->node));
             });

@@ -94,8 +94,9 @@ class Life(Hosts):
             told = json.loads(self.agent(p2, f"settings max_connections={value} --restart --yes").out)
             self.assertEqual(told["settings"], [])
             self.assertEqual([self.sql(node, "SHOW max_connections") for node in self.cluster], 3 * [str(value)])
-            self.assertNotEqual(self.healthy(p1, "p1", "p2", "p3"), "p1", "a rolling restart ends with a switchover")
-            self.agent(p2, "switchover --to p1 --yes")
+            if value > before:  # a lower limit restarts the primary first, in place
+                self.assertNotEqual(self.healthy(p1, "p1", "p2", "p3"), "p1", "the restart ends with a switchover")
+                self.agent(p2, "switchover --to p1 --yes")
             self.assertEqual(self.healthy(p1, "p1", "p2", "p3"), "p1")
         self.assertIn("invalid value", self.agent(p2, "settings max_connections=many --yes", 1).err)
         self.assertIn("specific to each node", self.agent(p2, "settings port=5433 --yes", 2).err)
