@@ -35,7 +35,7 @@ class Participant {
 
             cluster_.probe();
             if (coordinator().reach == Reach::accepting) (void)cluster_.query(record_.coordinator, "SELECT 1");
-            if (const auto followed = follow_coordinator(); !followed) {
+            if (auto followed = follow_coordinator(); !followed) {
                 cluster_.sleep(clone_retry_interval);
                 return followed;
             }
