@@ -47,7 +47,7 @@ PlannedSteps finish_steps(const config::Config& config, const NodeName& primary)
     PlannedSteps steps;
     for (const auto& node : config.nodes)
         steps.push_back({Kind::remove_copy, "remove the unused copy on " + node.name.str(), node.name});
-    std::ranges::stable_partition(steps, [&](const auto& step) { return step.node != primary; });
+    std::stable_partition(steps.begin(), steps.end(), [&](const auto& step) { return step.node != primary; });
     return steps;
 }
 
