@@ -18,12 +18,6 @@ Result<void> store_membership(const config::Config& config, const config::Member
     return write_durably(config::members_path(config.state_dir), config::members_document(members, config.cluster));
 }
 
-asio::awaitable<Result<void>> find_and_stop(server::LocalServer& server, milliseconds timeout) {
-    // Only after this look does it recognize a server that was started outside of the unit's mount namespace.
-    (void)co_await server.data().inspect(1s);
-    co_return co_await server.stop(server::StopMode::immediate, timeout);
-}
-
 Result<void> stop_dropped_server(const config::Config& config) {
     constexpr milliseconds timeout = 15s;  // shorter than the service's watchdog
     const SystemClock clock;
@@ -32,7 +26,7 @@ Result<void> stop_dropped_server(const config::Config& config) {
     LocalNode node{config, clock, false, {}};
 
     Result<void> stopped;
-    asio::co_spawn(io, find_and_stop(node.site(resolver).server, timeout),
+    asio::co_spawn(io, node.site(resolver).server.stop(server::StopMode::immediate, timeout),
                    [&](const std::exception_ptr& bug, Result<void> result) {
                        if (bug) std::rethrow_exception(bug);
                        stopped = std::move(result);

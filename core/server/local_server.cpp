@@ -138,6 +138,8 @@ asio::awaitable<Error> LocalServer::early_end(Error error) {
 
 asio::awaitable<Result<void>> LocalServer::stop(StopMode mode, milliseconds timeout) {
     const auto third = timeout / 3;
+    // Until the directory's inode is known, a server in another mount namespace would count as stopped.
+    if (data_.directory().inode == 0) (void)co_await data_.inspect(third);
     const bool out_of_sight = shutdown_.gone();
     if (!settings().commands.stop.empty() && (mode != StopMode::immediate || out_of_sight)) {
         const auto now = data_.clock().now();

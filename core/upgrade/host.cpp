@@ -21,10 +21,7 @@ auto on_server(const config::Config& config, Operation operation) {
     const SystemClock clock;
     postgres::Resolver resolver;
     agent::LocalNode node{config, clock, false, {}};
-    auto& server = node.site(resolver).server;
-    // Only after this look does it recognize a server that was started outside of the unit's mount namespace.
-    (void)bootstrap::block_on(server.data().inspect(config.command_timeout));
-    return bootstrap::block_on(operation(server));
+    return bootstrap::block_on(operation(node.site(resolver).server));
 }
 
 std::string debian_log_of(const Copy& copy) {
