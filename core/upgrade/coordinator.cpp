@@ -267,12 +267,16 @@ class Coordinator {
 
     // After a switchover on the new version, the agents must first rewind the old copy of the former primary.
     std::string wait_until_streaming() {
-        const auto all_stream = [this](const View& view) {
-            return std::ranges::all_of(view.nodes, [&](const Observation& node) {
-                return node.node == local_ || streams(node, *view.find(local_), config().policy);
-            });
+        std::vector<std::string> missing;
+        const auto all_stream = [&](const View& view) {
+            missing.clear();
+            for (const auto& node : view.nodes)
+                if (node.node != local_ && !streams(node, *view.find(local_), config().policy))
+                    missing.push_back(node.node.str());
+            return missing.empty();
         };
-        return cluster_.wait_until(config().command_timeout, all_stream) ? "" : "; a standby does not stream yet";
+        if (cluster_.wait_until(config().command_timeout, all_stream)) return "";
+        return fmt::format("; not streaming yet: {}; see `pgcm status`", fmt::join(missing, ", "));
     }
 
     void resume_poolers() {

@@ -1,6 +1,7 @@
 #include "upgrade/primary.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "agent/local_node.hpp"
 #include "agent/state_store.hpp"
@@ -51,11 +52,14 @@ Result<void> HeldPrimary::shut_down_cleanly() {
     auto done = host_.stop(copy, server::StopMode::clean);
     if (!done) return done;
 
+    std::vector<std::string> behind;
     const auto have_all_wal = [&](const View& view) {
+        behind.clear();
         const auto control = control_data();
-        return control && control->shut_down() && std::ranges::all_of(view.nodes, [&](const Observation& node) {
-                   return &node == &local() || position(node) > control->checkpoint;
-               });
+        if (!control || !control->shut_down()) return false;
+        for (const auto& node : view.nodes)
+            if (&node != &local() && position(node) <= control->checkpoint) behind.push_back(node.node.str());
+        return behind.empty();
     };
     if (cluster_.wait_until(2s, have_all_wal)) return {};
 
@@ -69,7 +73,9 @@ Result<void> HeldPrimary::shut_down_cleanly() {
     });
     done = host_.stop(copy, server::StopMode::clean);
     if (!done || cluster_.wait_until(2s, have_all_wal)) return done;
-    return fail("a standby has not received the last WAL, so its copy could not be used for a rollback", "pgcm status");
+    if (behind.empty()) return fail(local().node.str() + " did not shut down cleanly", "see its server log");
+    return fail(fmt::format("the last WAL has not reached {}, which a rollback would need", fmt::join(behind, ", ")),
+                "retry when `pgcm status` shows all standbys streaming");
 }
 
 Result<void> HeldPrimary::promote() {
