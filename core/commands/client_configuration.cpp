@@ -6,6 +6,7 @@
 #include <boost/algorithm/string/replace.hpp>
 #include <cctype>
 
+#include "agent/pooler/console.hpp"
 #include "agent/pooler/files.hpp"
 #include "output/units.hpp"
 
@@ -58,8 +59,7 @@ std::string percent_encoded(const std::string& text) {
 std::vector<Address> addresses_for(const config::Config& config, DsnTarget target) {
     std::vector<Address> addresses;
     if (target == DsnTarget::poolers) {
-        for (const auto& pooler : config.poolers)
-            addresses.push_back(postgres::Conninfo{pooler.conninfo}.set_default("port", "6432").addresses().front());
+        for (const auto& pooler : config.poolers) addresses.push_back(agent::pooler_address(pooler));
         return addresses;
     }
     for (const auto& node : config.nodes) {

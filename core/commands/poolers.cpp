@@ -25,10 +25,6 @@ MembersRequest pooler_change(const std::string& action, NodeName name, std::opti
     return {.reconfigures = {{action, edit}}};
 }
 
-Address console_address(const config::Pooler& pooler) {
-    return postgres::Conninfo{pooler.conninfo}.set_default("port", "6432").addresses().front();
-}
-
 Result<void> check_not_in_file(const config::Config& config, const NodeName& name) {
     const auto known = std::ranges::find(config.poolers, name, &config::Pooler::name);
     if (known == config.poolers.end() || known->of_cluster) return {};
@@ -63,7 +59,7 @@ Result<MembersRequest> request_to_add(const config::Config& config, const config
                     "write \"host=... port=6432\"");
     // The second PAUSE would fail, and with it every planned change.
     for (const auto& other : config.poolers)
-        if (other.name != pooler.name && console_address(other) == console_address(pooler))
+        if (other.name != pooler.name && agent::pooler_address(other) == agent::pooler_address(pooler))
             return fail(ErrorCode::usage, "pooler " + other.name.str() + " has this address", "pgcm pooler list");
 
     auto with_pooler = config;

@@ -18,11 +18,19 @@ std::string console_quoted(const std::string& text, const std::string& quote) {
     return quote + boost::replace_all_copy(text, quote, quote + quote) + quote;
 }
 
+postgres::Conninfo with_default_port(const config::Pooler& pooler) {
+    return postgres::Conninfo{pooler.conninfo}.set_default("port", "6432");
+}
+
 Address address_in(std::map<std::string, std::string>& row) {
     return {row["host"], postgres::parse_port(row["port"]).value_or(0)};
 }
 
 }  // namespace
+
+Address pooler_address(const config::Pooler& pooler) {
+    return with_default_port(pooler).addresses().front();
+}
 
 Result<void> check_pooler_files(const PoolerState& state, const config::Pooler& pooler, const config::Config& config) {
     for (const auto& node : config.nodes)
@@ -36,10 +44,10 @@ Result<void> check_pooler_files(const PoolerState& state, const config::Pooler& 
 PoolerConsole::PoolerConsole(const asio::any_io_executor& executor, const config::Config& config,
                              const config::Pooler& pooler, std::string_view application_name)
     : pooler_(pooler),
-      conninfo_(pooler.conninfo),
+      conninfo_(with_default_port(pooler)),
       timeout_(std::max<milliseconds>(config.policy.probe_timeout, 1s)),
       session_(executor, resolver_) {
-    conninfo_.set_default("port", "6432").set_default("dbname", "pgbouncer");
+    conninfo_.set_default("dbname", "pgbouncer");
     conninfo_.set_default("user", config.nodes.front().conninfo.get("user").value_or("pgcm"));
     conninfo_.set("application_name", application_name);
 }

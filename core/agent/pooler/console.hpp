@@ -8,6 +8,9 @@ namespace pgcm::agent {
 // The application_name of the session that shows that whoever paused a pooler is alive.
 inline constexpr std::string_view pause_holder_session = "pgcm-pause";
 
+// Of its clients and of its console.
+Address pooler_address(const config::Pooler& pooler);
+
 struct PoolerState {
     Address route;
     std::vector<Address> nodes;  // that have a file; empty until an agent has repointed it once
