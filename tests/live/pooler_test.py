@@ -74,6 +74,7 @@ class Planned(PooledCluster):
         self.assertIn("could not connect to the console of pooler b1", self.pgcm("switchover", "--yes", code=5).err)
         self.assertEqual(self.servers(), before)
         until("an alert", lambda: "pooler_failed" in [alert["code"] for alert in self.cluster.status()["alerts"]])
+        self.assertIn("pooler_failed", self.pgcm("status", "--wait", "--timeout", "2s", code=3).out)
         self.assertIn("b1", self.pgcm("pooler", "list", code=3).json["poolers"][0]["problem"])
 
         self.pooler.start()
