@@ -42,6 +42,7 @@ Result<int> switch_over(const SwitchoverArguments& arguments, const Options& opt
     }
 
     if (arguments.at) {
+        if (options.timeout) return fail(ErrorCode::usage, "--timeout cannot be used with --at");
         const auto time = switchover_time(*arguments.at, options.clock.wall());
         if (!time) return fail(time.error());
         commands::BlockingCluster cluster{*config};

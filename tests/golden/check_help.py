@@ -60,6 +60,7 @@ ERRORS = {
     "wait-and-watch": (["-c", "cluster.toml", "status", "--wait", "--watch"], 2),
     "no-future-time": (["-c", "cluster.toml", "switchover", "--at", "tonight"], 2),
     "past-time": (["-c", "cluster.toml", "switchover", "--at", "2020-06-01 02:00"], 2),
+    "scheduled-timeout": (["-c", "cluster.toml", "switchover", "--at", "1h", "--timeout", "1m"], 2),
     "no-kind-of-upgrade": (["-c", "cluster.toml", "upgrade"], 2),
     "nothing-to-abandon": (["-c", "cluster.toml", "upgrade", "--abandon"], 5),
     "no-state-directory": (["-c", "cluster.toml", "promote", "--yes"], 1),
