@@ -18,15 +18,17 @@ pgcm_room(os        model)
 pgcm_room(postgres  model os)
 pgcm_room(config    model os postgres)
 pgcm_room(failover  model)
+pgcm_room(etcd      model os postgres config failover)
 pgcm_room(output    model failover)
 pgcm_room(server    model os postgres output)
 pgcm_room(http      model os output)
-pgcm_room(monitor   model os postgres config server output)
+pgcm_room(monitor   model os postgres config etcd server output)
 pgcm_room(preflight model output monitor)
 pgcm_room(agent     model os postgres config failover server output http monitor)
 pgcm_room(commands  agent)
 pgcm_room(bootstrap commands)
 pgcm_room(upgrade   bootstrap)
+target_link_libraries(pgcm_etcd PRIVATE OpenSSL::SSL OpenSSL::Crypto)
 
 file(GLOB cmd_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cmd/*.cpp)
 if(WIN32)
@@ -43,7 +45,7 @@ set_target_properties(pgcm PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DI
 target_link_options(pgcm PRIVATE $<$<CONFIG:Release>:-static-libstdc++ -Wl,-O1 -Wl,--gc-sections>)
 
 # These run once per command or spend their time waiting for servers; -O2 would only lengthen the build.
-foreach(target pgcm pgcm_bootstrap pgcm_commands pgcm_config pgcm_preflight pgcm_server pgcm_upgrade)
+foreach(target pgcm pgcm_bootstrap pgcm_commands pgcm_config pgcm_etcd pgcm_preflight pgcm_server pgcm_upgrade)
     target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
 endforeach()
 

@@ -17,8 +17,7 @@ Result<std::vector<NodeName>> named(const ProbeFlags& flags, const config::Confi
     for (const auto& text : flags.nodes) {
         const auto name = NodeName::make(text);
         if (!name) return fail(name.error());
-        const bool witness = std::any_of(config.witnesses.begin(), config.witnesses.end(),
-                                         [&](const config::Witness& one) { return one.name == *name; });
+        const bool witness = std::ranges::count(config.policy.witnesses, *name) > 0;
         if (!witness && config.find(*name) == nullptr)
             return fail(ErrorCode::usage, "\"" + text + "\" is neither a node nor a witness of " + config.path,
                         names_of(config, true));

@@ -1,17 +1,38 @@
-// The agent's part in `pgcm witness add`: it proves that it can log in before the witness gets a vote.
+// The agent's part in `pgcm witness add` and `pgcm config set lease.etcd`: it proves that it can log in before the
+// witness gets a vote.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 
 #include "agent/agent.hpp"
 #include "config/transition.hpp"
+#include "etcd/setup.hpp"
 #include "postgres/witness_record.hpp"
 
 namespace pgcm::agent {
+namespace {
+
+// It has its own copy of the configuration, because the agent may end first.
+asio::awaitable<void> test_etcd_login(config::Config config, Log& log) {
+    const auto recorded = co_await etcd::record_login(config);
+    if (!recorded) log.say(Level::error, "members", recorded.error().what, {{"hint", recorded.error().hint}});
+}
+
+}  // namespace
 
 void Agent::check_for_proposed_witness() {
     around_.disk.submit([this, directory = config_.state_dir, cluster = config_.cluster, post = poster_.post()] {
         const auto members = config::kept_members(directory, cluster);
-        const auto witness = members ? config::proposed_witness(*members) : std::nullopt;
+        if (!members) return;
+
+        if (const auto endpoints = config::proposed_etcd(*members); !endpoints.empty())
+            post([this, endpoints] {
+                auto proposal = config_;
+                proposal.lease.etcd.endpoints = endpoints;
+                proposal.command_timeout = config_.policy.probe_timeout;
+                if (!stopping_) asio::co_spawn(io_, test_etcd_login(std::move(proposal), around_.log), asio::detached);
+            });
+
+        const auto witness = config::proposed_witness(*members);
         if (!witness) return;
         post([this, witness] {
             if (!stopping_) asio::co_spawn(io_, test_witness_login(*witness), asio::detached);

@@ -35,7 +35,17 @@ Result<failover::VoterAnswer> read_answer(const postgres::Table& table, const Vo
 failover::VoterAnswer supposed(failover::VoterAnswer seen, const failover::VoterQuestion& ask, const VoterTerms& terms,
                                bool in_recovery);
 
-class Voter {
+// What VoterSessions needs of a voter of any kind.
+class VoterLink {
+  public:
+    virtual ~VoterLink() = default;
+    virtual asio::awaitable<Result<failover::VoterAnswer>> ask(failover::VoterQuestion ask, milliseconds timeout) = 0;
+    virtual asio::awaitable<void> warm_up(milliseconds timeout) = 0;
+    virtual bool is_connected() const = 0;
+    virtual void close() = 0;
+};
+
+class Voter : public VoterLink {
   public:
     // The clock and the resolver outlive it.
     Voter(asio::any_io_executor executor, postgres::Resolver& resolver, const Clock& clock, postgres::Conninfo conninfo,
@@ -43,11 +53,11 @@ class Voter {
 
     // Opens the session where there is none. Error: why there is no answer. The session is closed then, unless the
     // answer is only late: what was asked may be done yet, and the next question of any kind goes by the same session.
-    asio::awaitable<Result<failover::VoterAnswer>> ask(failover::VoterQuestion ask, milliseconds timeout);
+    asio::awaitable<Result<failover::VoterAnswer>> ask(failover::VoterQuestion ask, milliseconds timeout) override;
     // Logs in and loads the server's caches, so that the next question is answered sooner. Takes no lock.
-    asio::awaitable<void> warm_up(milliseconds timeout);
-    bool is_connected() const { return session_.connected(); }
-    void close() { session_.close(); }
+    asio::awaitable<void> warm_up(milliseconds timeout) override;
+    bool is_connected() const override { return session_.connected(); }
+    void close() override { session_.close(); }
 
   private:
     asio::awaitable<postgres::Answer<void>> open(milliseconds timeout);

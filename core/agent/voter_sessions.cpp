@@ -7,6 +7,8 @@
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include "agent/etcd_voter.hpp"
+
 namespace pgcm::agent {
 namespace {
 
@@ -27,23 +29,22 @@ VoterSessions::VoterSessions(asio::any_io_executor executor, const config::Confi
       replied_(std::move(replied)) {
     std::vector<NodeName> nodes;
     for (const auto& node : config_.nodes) nodes.push_back(node.name);
-    const auto add = [&](postgres::Conninfo conninfo, bool only_in_recovery) {
-        VoterTerms terms{*config_.local,
-                         nodes,
-                         config_.cluster,
-                         only_in_recovery,
-                         failover::idle_limit(config_.policy),
-                         config_.policy.lease_ttl,
-                         looks_only};
-        connections_.push_back(std::unique_ptr<Connection>(
-            new Connection{Voter(executor_, resolver_, clock_, std::move(conninfo), std::move(terms)),
-                           asio::steady_timer(executor_, asio::steady_timer::time_point::max())}));
-    };
+    VoterTerms terms{*config_.local,           nodes,     config_.cluster, false, failover::idle_limit(config_.policy),
+                     config_.policy.lease_ttl, looks_only};
     for (const auto& name : config_.policy.voter_names()) {
-        if (const auto* node = config_.find(name))
-            add(config_.reach(*node), name != *config_.local);
+        const auto* node = config_.find(name);
+        const auto witness = std::ranges::find(config_.witnesses, name, &config::Witness::name);
+        terms.only_in_recovery = node != nullptr && name != *config_.local;
+
+        std::unique_ptr<VoterLink> link;
+        if (node != nullptr)
+            link = std::make_unique<Voter>(executor_, resolver_, clock_, config_.reach(*node), terms);
+        else if (witness != config_.witnesses.end())
+            link = std::make_unique<Voter>(executor_, resolver_, clock_, config_.reach(*witness), terms);
         else
-            add(config_.reach(*std::ranges::find(config_.witnesses, name, &config::Witness::name)), false);
+            link = std::make_unique<EtcdVoter>(resolver_, clock_, config_.lease.etcd, name, terms);
+        connections_.push_back(std::unique_ptr<Connection>(
+            new Connection{std::move(link), asio::steady_timer(executor_, asio::steady_timer::time_point::max())}));
     }
 }
 
@@ -55,7 +56,7 @@ void VoterSessions::start() {
 void VoterSessions::ask(std::size_t voter, const failover::VoterQuestion& ask) {
     auto& connection = *connections_[voter];
     if (ask.kind == failover::QuestionKind::close) {
-        connection.voter.close();
+        connection.voter->close();
         return;
     }
     connection.next = ask;
@@ -70,7 +71,7 @@ void VoterSessions::warm_up(std::size_t voter) {
 void VoterSessions::stop() {
     stopping_ = true;
     for (auto& connection : connections_) {
-        connection->voter.close();
+        connection->voter->close();
         connection->news.cancel();
         connection->cancel.emit(asio::cancellation_type::terminal);
     }
@@ -80,7 +81,7 @@ asio::awaitable<void> VoterSessions::serve(std::size_t voter) {
     auto& connection = *connections_[voter];
     while (!stopping_) {
         if (connection.is_warming_up) {
-            if (!connection.next && !connection.voter.is_connected()) co_await hold_open(connection);
+            if (!connection.next && !connection.voter->is_connected()) co_await hold_open(connection);
             connection.is_warming_up = false;
             continue;
         }
@@ -91,7 +92,7 @@ asio::awaitable<void> VoterSessions::serve(std::size_t voter) {
         }
         const auto ask = *std::exchange(connection.next, std::nullopt);
         const auto sent = clock_.now();
-        auto answer = co_await connection.voter.ask(ask, config_.policy.probe_timeout);
+        auto answer = co_await connection.voter->ask(ask, config_.policy.probe_timeout);
         if (stopping_) co_return;
         replied_(voter, ask, std::move(answer), sent);
     }
@@ -99,14 +100,14 @@ asio::awaitable<void> VoterSessions::serve(std::size_t voter) {
 
 // Until the next question, but not for so long that the voter would end the idle session itself.
 asio::awaitable<void> VoterSessions::hold_open(Connection& connection) {
-    co_await connection.voter.warm_up(config_.policy.probe_timeout);
+    co_await connection.voter->warm_up(config_.policy.probe_timeout);
     if (!connection.next && !stopping_) {
         connection.news.expires_after(failover::idle_limit(config_.policy) * 3 / 4);
         boost::system::error_code ignored;
         co_await connection.news.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
         connection.news.expires_at(asio::steady_timer::time_point::max());
     }
-    if (!connection.next) connection.voter.close();
+    if (!connection.next) connection.voter->close();
 }
 
 // --- proof of death

@@ -32,7 +32,7 @@ class VoterSessions {
 
   private:
     struct Connection {
-        Voter voter;
+        std::unique_ptr<VoterLink> voter;
         asio::steady_timer news;  // cancelled when there is a next question
         std::optional<failover::VoterQuestion> next{};
         bool is_warming_up = false;

@@ -3,11 +3,14 @@
 
 #include <algorithm>
 
+#include "commands/etcd_change.hpp"
 #include "commands/member_catalog.hpp"
 #include "commands/member_checks.hpp"
 #include "commands/member_versions.hpp"
 #include "commands/witness.hpp"
+#include "config/etcd.hpp"
 #include "config/transition.hpp"
+#include "etcd/setup.hpp"
 #include "failover/membership/change.hpp"
 #include "failover/membership/change_checks.hpp"
 #include "failover/membership/members.hpp"
@@ -32,12 +35,8 @@ class MembersCommand {
 
         auto done = co_await load_membership();
         if (done) done = co_await check_member_exists();
-        if (done) done = plan();
-        if (done) done = co_await check_connections();
-        if (done) done = co_await check_cluster();
-        if (done && request_.agree && !request_.dry_run)
-            done = request_.agree(summary_ + consequences(config_.policy, target_.policy));
-        if (done) done = co_await run_steps();
+        if (done) done = co_await carry_out_request();
+        if (done) done = co_await balance_etcd_votes();
         if (!done) co_return fail(done.error());
         co_return answer_;
     }
@@ -83,6 +82,71 @@ class MembersCommand {
         return {io_.get_executor(), resolver_, config_.reach(*config_.find(node)), node.str(), config_.command_timeout};
     }
 
+    Outcome carry_out_request() {
+        auto target =
+            requested_configuration(intended_configuration(config_, config::transition_of(stored_)), request_);
+        if (!target) co_return fail(target.error());
+
+        // etcd leaves with its last vote, and enters with its first.
+        const bool drops_etcd = config_.lease.etcd.votes > 0 && target->lease.etcd.votes == 0;
+        auto done = Result<void>{};
+        while (done && drops_etcd && config_.lease.etcd.votes > 1 && !request_.dry_run)
+            done = co_await change_etcd_votes(1);
+        if (!done) co_return done;
+        if (drops_etcd && request_.dry_run) config_.policy.witnesses.resize(config_.witnesses.size() + 1);
+
+        done = plan(std::move(*target));
+        if (done) done = co_await check_connections();
+        if (done) done = co_await check_cluster();
+        if (done && request_.agree && !request_.dry_run)
+            done = request_.agree(summary_ + consequences(config_.policy, target_.policy));
+        if (done) done = co_await run_steps();
+        // An etcd that is lost for good must not keep the cluster from leaving it.
+        if (done && drops_etcd && !request_.dry_run) (void)co_await etcd::release_name(original_, stored_.edition);
+        co_return done;
+    }
+
+    // A new vote of an etcd that is down could cost the primary its majority. The next command continues then.
+    Outcome balance_etcd_votes() {
+        const auto intended = config::intended_etcd_votes(config_);
+        auto done = Result<void>{};
+        while (done && !request_.dry_run && config_.lease.etcd.votes != intended) {
+            const bool etcd_answers = answer_.view.witnesses.back().reach == Reach::accepting;
+            if (config_.lease.etcd.votes < intended && !etcd_answers) break;
+            done = co_await change_etcd_votes(intended);
+        }
+        co_return done;
+    }
+
+    // By one vote.
+    Outcome change_etcd_votes(int votes) {
+        auto target = with_etcd_votes_nearer(intended_configuration(config_, config::transition_of(stored_)), votes);
+        if (!target) co_return fail(target.error());
+        auto done = plan(std::move(*target));
+        if (!done) co_return done;
+
+        planned_.drops_slot = false;
+        change_.emplace(planned_);
+        auto& primary = primary_connection();
+        done = co_await lock_membership(primary, config_.cluster);
+        const auto work = [&]() -> Outcome {
+            while (done && !change_->is_done()) done = co_await run_machine(primary);
+            co_return done;
+        };
+        std::string what = fmt::format("give etcd {} of {} votes", target_.lease.etcd.votes, target_.policy.voters());
+        std::string name = "etcd_votes";
+        co_return co_await run_step(answer_.report, request_.progress, name, what, work);
+    }
+
+    // It holds the membership lock from one change to the next.
+    server::ServerConnection& primary_connection() {
+        const auto& node = planned_.primary;
+        return primaries_
+            .try_emplace(node, io_.get_executor(), resolver_, config_.reach(*config_.find(node)), node.str(),
+                         config_.command_timeout)
+            .first->second;
+    }
+
     // --- checks, which change nothing
 
     // A cascading or delayed standby joins as such.
@@ -102,6 +166,7 @@ class MembersCommand {
         // The file of a new host has its node already; those of the other hosts do not.
         auto config = config_;
         if (request_.adds) std::erase_if(config.nodes, [&](const auto& node) { return node.name == member_; });
+        config.lease.etcd.votes = config::intended_etcd_votes(config);
         return config::members_of(config, config.policy.members);
     }
 
@@ -124,6 +189,9 @@ class MembersCommand {
 
     Outcome check_member_exists() {
         const bool is_witness = std::ranges::count(config_.policy.witnesses, member_) > 0;
+        if (std::ranges::count(config::etcd_voters(config_), member_) > 0 && !request_.adds && !request_.adds_witness)
+            co_return fail(ErrorCode::usage, member_.str() + " is a vote of lease.etcd",
+                           "pgcm config unset lease.etcd");
         if (request_.removes_witness && !is_witness)
             co_return fail(ErrorCode::usage, member_.str() + " is not a witness of the cluster",
                            "`pgcm status` lists them");
@@ -147,12 +215,10 @@ class MembersCommand {
                std::ranges::any_of(primaries(answer_.view, cluster_system(answer_.view)), has_slot);
     }
 
-    Result<void> plan() {
+    Result<void> plan(config::Config target) {
         const auto unfinished = config::transition_of(stored_);
         original_ = intended_configuration(config_, unfinished);
-        auto target = requested_configuration(original_, request_);
-        if (!target) return fail(target.error());
-        target_ = std::move(*target);
+        target_ = std::move(target);
 
         const auto serving = primaries(answer_.view, cluster_system(answer_.view));
         if (serving.size() > 1) return many_primaries();
@@ -168,16 +234,20 @@ class MembersCommand {
                     .unfinished = unfinished,
                     .needs_upgraded_agents = request_.reconfigures || request_.adds_witness,
                     .drops_slot = request_.removes && !config_.server.slot.empty(),
-                    .timeout = config_.command_timeout};
+                    .timeout = config_.command_timeout,
+                    .tests_logins = has_new_witness() || has_new_etcd()};
         change_.emplace(planned_);
         return {};
     }
 
     bool has_new_witness() const { return target_.witnesses.size() > original_.witnesses.size(); }
+    bool has_new_etcd() const { return proposes_etcd(original_, target_); }
+    std::string system_identifier() const { return std::to_string(cluster_system(answer_.view).value_or(0)); }
 
     Outcome check_connections() {
         if (request_.alters) co_return co_await test_new_addresses(config_, target_, member_, answer_.view);
         if (has_new_witness()) co_return co_await check_new_witness(config_, *request_.adds_witness, answer_.view);
+        if (has_new_etcd()) co_return co_await check_proposed_etcd(original_, target_, system_identifier());
 
         // A witness that is down does not fail a join, just as a node that is down does not.
         for (const auto& witness : answer_.view.witnesses)
@@ -210,7 +280,7 @@ class MembersCommand {
         const auto& primary = planned_.primary.str();
         const auto standby = member_.str().empty() ? "a node" : member_.str();
         switch (kind) {
-            case test_witness: return "test the login of every agent on " + member_.str();
+            case test_witness: return "test the login of every agent on " + (has_new_etcd() ? "etcd" : member_.str());
             case prepare: return "prepare the standbys for the new failover rules";
             case do_without: return "remove " + standby + " from the synchronous standbys";
             case list: return "store the new membership on " + primary;
@@ -223,7 +293,7 @@ class MembersCommand {
     }
 
     Outcome run_steps() {
-        auto primary = connection_to(planned_.primary);
+        auto& primary = primary_connection();
         if (!request_.dry_run)
             if (auto locked = co_await lock_membership(primary, config_.cluster); !locked) co_return locked;
 
@@ -244,11 +314,37 @@ class MembersCommand {
         const auto stored = co_await read_membership(primary);
         if (!stored) co_return fail(stored.error());
         if (stored->edition > stored_.edition) co_return co_await run_machine(primary);
+        if (has_new_etcd()) co_return co_await run_etcd_test(primary);
 
         auto done = co_await reset_witness_record(config_, *request_.adds_witness);
         if (done) done = co_await run_machine(primary);
         if (!done) (void)co_await drop_witness_record(config_, *request_.adds_witness);
         co_return done;
+    }
+
+    Outcome run_etcd_test(server::ServerConnection& primary) {
+        const bool is_first_use = original_.lease.etcd.votes == 0;
+        auto done = Result<void>{};
+        if (is_first_use) done = co_await etcd::claim_name(target_, system_identifier());
+        if (!done) co_return done;
+
+        done = co_await etcd::clear_logins(target_);
+        if (done) done = co_await run_machine(primary);
+        if (!done && is_first_use) (void)co_await etcd::release_name(target_, stored_.edition);
+        if (done) done = co_await etcd::clear_logins(target_);
+        co_return done;
+    }
+
+    Outcome record(const Change::RecordOnWitness& instruction) {
+        const auto witness = std::ranges::find(config_.witnesses, instruction.witness, &config::Witness::name);
+        if (witness == config_.witnesses.end())
+            co_return co_await etcd::record_membership(config_, instruction.edition);
+        co_return co_await record_on_witness(config_, *witness, instruction.edition);
+    }
+
+    asio::awaitable<Result<std::vector<NodeName>>> read_logins() {
+        if (has_new_etcd()) co_return co_await etcd::read_logins(target_);
+        co_return co_await read_witness_logins(config_, *request_.adds_witness);
     }
 
     // Until the end of the step.
@@ -268,11 +364,10 @@ class MembersCommand {
         if (std::holds_alternative<Change::DropSlot>(instruction))
             co_return co_await drop_member_slot(primary, slot_name(original_.server.slot, member_));
 
-        if (const auto* record = std::get_if<Change::RecordOnWitness>(&instruction)) {
-            const auto witness = std::ranges::find(config_.witnesses, record->witness, &config::Witness::name);
-            const auto recorded = co_await record_on_witness(config_, *witness, record->edition);
+        if (const auto* wanted = std::get_if<Change::RecordOnWitness>(&instruction)) {
+            const auto recorded = co_await record(*wanted);
             if (recorded)
-                change_->witness_recorded(record->witness);
+                change_->witness_recorded(wanted->witness);
             else
                 witness_failure_ = "; " + recorded.error().what;
             co_return Result<void>{};
@@ -280,7 +375,7 @@ class MembersCommand {
 
         co_await server::pause_for(probe_interval);
         if (std::holds_alternative<Change::ReadWitnessLogins>(instruction)) {
-            auto nodes = co_await read_witness_logins(config_, *request_.adds_witness);
+            auto nodes = co_await read_logins();
             if (nodes) change_->witness_logins(std::move(*nodes));
         }
         co_return Result<void>{};
@@ -288,9 +383,12 @@ class MembersCommand {
 
     Result<config::Members> membership_for(const failover::MembersVersion& version) const {
         using Base = failover::MembersVersion::Base;
-        if (version.base == Base::stored)
-            return config::with_proposed_witness(stored_,
-                                                 version.proposes_witness ? request_.adds_witness : std::nullopt);
+        if (version.base == Base::stored) {
+            auto members = config::with_proposed_etcd(config::with_proposed_witness(stored_, std::nullopt), {});
+            if (!version.proposes_witness) return members;
+            return has_new_etcd() ? config::with_proposed_etcd(members, target_.lease.etcd.endpoints)
+                                  : config::with_proposed_witness(members, request_.adds_witness);
+        }
         return membership_version(version.base == Base::target ? target_ : original_, version.transition);
     }
 
@@ -321,6 +419,7 @@ class MembersCommand {
     std::optional<monitor::Observer> observer_;
     failover::ChangeRequest planned_;
     std::optional<Change> change_;
+    std::map<NodeName, server::ServerConnection> primaries_;
     std::string witness_failure_;
     CommandResult answer_;
 };

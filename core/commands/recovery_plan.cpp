@@ -18,6 +18,8 @@ config::Config only_survivors(config::Config config, const failover::RecoveryPla
         return std::ranges::any_of(plan.lost, [&](const NodeName& lost) { return lost.str() == name; });
     };
     config.witnesses.clear();
+    config.lease.etcd.endpoints.clear();
+    config.lease.etcd.votes = 0;
     std::erase_if(config.nodes, [&](const config::Node& node) { return is_lost(node.name.str()); });
 
     for (auto& node : config.nodes) {

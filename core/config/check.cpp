@@ -1,10 +1,12 @@
 #include "config/subcommands.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <system_error>
 
+#include "config/etcd.hpp"
 #include "config/members.hpp"
 #include "config/values.hpp"
 #include "os/files.hpp"
@@ -136,6 +138,24 @@ void check_readable(std::string_view subject, const std::string& path, Findings&
             fmt::format("{} cannot be read: {}", in_quotes(path), error.message()), "correct it, or its mode");
 }
 
+void check_etcd(const Config& config, Findings& out) {
+    const auto& etcd = config.lease.etcd;
+    if (etcd.endpoints.empty()) return;
+
+    check_readable("lease.ca", etcd.ca, out);
+    check_readable("lease.cert", etcd.cert, out);
+    check_readable("lease.key", etcd.key, out);
+    check_readable("lease.auth_file", etcd.auth_file, out);
+    if (config.policy.quorum == Quorum::any && config.policy.voters() >= 3)
+        add(out, Severity::warning, FindingCode::voters_few, etcd_key,
+            "etcd does not vote while failover.quorum is \"any\"", "pgcm config set failover.quorum=majority");
+    if (etcd.votes != intended_etcd_votes(config))
+        add(out, Severity::warning, FindingCode::voters_few, etcd_key,
+            fmt::format("an interrupted change has left etcd with {} of the votes instead of {}", etcd.votes,
+                        intended_etcd_votes(config)),
+            fmt::format("pgcm config set lease.etcd={}", fmt::join(etcd.endpoints, ",")));
+}
+
 void check_watchdog(const Config& config, Findings& out) {
     const auto& path = config.lease.watchdog;
     if (path.empty()) return;
@@ -191,6 +211,7 @@ std::vector<Finding> check(const Config& config) {
         check_readable("postgres.config_file", config.server.config_file, out);
         check_watchdog(config, out);
     }
+    check_etcd(config, out);
     check_readable("serve.cert", config.serve.cert, out);
     check_readable("serve.key", config.serve.key, out);
     check_readable("serve.client_ca", config.serve.client_ca, out);

@@ -34,6 +34,7 @@ constexpr auto cluster_wide_keys = std::to_array<std::string_view>({
     "lease.ttl",
     "lease.fence_margin",
     "lease.trust_refused",
+    "lease.etcd",
     "conflict.keep",
     "sync.mode",
     "sync.count",

@@ -44,12 +44,21 @@ struct Pooler {
     bool operator==(const Pooler&) const = default;
 };
 
+// See config/etcd.hpp.
+struct Etcd {
+    std::vector<std::string> endpoints;    // "https://e1:2379"; empty: the cluster uses no etcd
+    std::string ca, cert, key, auth_file;  // paths
+    int votes = 0;                         // stored in the membership, or derived from the other voters
+    bool operator==(const Etcd&) const = default;
+};
+
 struct Lease {
     milliseconds ttl{7000};
     milliseconds fence_margin{2000};
     bool trust_refused = false;
     std::uint16_t port = 9890;
     std::string watchdog;  // a device that the holder of the lease opens and feeds; empty: none
+    Etcd etcd{};
     bool operator==(const Lease&) const = default;
 };
 

@@ -1,5 +1,7 @@
 #include "config/keys.hpp"
 
+#include "config/etcd.hpp"
+
 namespace pgcm::config {
 namespace {
 
@@ -86,6 +88,13 @@ void list_rules(Keys& keys, Config& config) {
     keys.number("port", port, 1, 65535);
     config.lease.port = static_cast<std::uint16_t>(port);
     keys.path("watchdog", config.lease.watchdog);
+    auto& etcd = config.lease.etcd;
+    keys.text_or_texts("etcd", etcd.endpoints);
+    etcd.endpoints = split_etcd_endpoints(etcd.endpoints);
+    keys.path("ca", etcd.ca);
+    keys.path("cert", etcd.cert);
+    keys.path("key", etcd.key);
+    keys.path("auth_file", etcd.auth_file);
     keys.section("conflict");
     keys.one_of("keep", policy.keep);
     keys.section("sync");

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/cluster_keys.hpp"
+#include "config/etcd.hpp"
 #include "config/sources.hpp"
 #include "config/transition.hpp"
 #include "config/upgraded_paths.hpp"
@@ -26,6 +27,7 @@ void fill_policy(Config& config) {
     policy.fence_margin = config.lease.fence_margin;
     policy.trust_refused = config.lease.trust_refused;
     for (const auto& witness : config.witnesses) policy.witnesses.push_back(witness.name);
+    std::ranges::copy(etcd_voters(config), std::back_inserter(policy.witnesses));
     // sync.mode = "off" would not do: it leaves in synchronous_standby_names whatever is there.
     const bool is_async =
         config.durability == Durability::async && policy.sync_mode == SyncMode::automatic && !policy.sync_strict;
@@ -93,6 +95,8 @@ Result<Config> parse(std::string_view toml, std::string_view path, const HostIde
     }
     list_keys(reader, config);
     if (members) std::ranges::copy(poolers_of(*members), std::back_inserter(config.poolers));
+    auto& etcd = config.lease.etcd;
+    etcd.votes = members && !etcd.endpoints.empty() ? etcd_votes_of(*members) : intended_etcd_votes(config);
     validate(reader, config, around);
     if (reader.error()) return fail(*reader.error());
     fill_policy(config);

@@ -1,11 +1,13 @@
 #include "config/members.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <boost/algorithm/string/replace.hpp>
 #include <nlohmann/json.hpp>
 
 #include "config/cluster_keys.hpp"
+#include "config/etcd.hpp"
 #include "config/nearest.hpp"
 #include "config/subcommands.hpp"
 #include "config/transition.hpp"
@@ -68,12 +70,17 @@ Result<Members> members_of(const Config& config, Edition edition) {
     for (const auto& pooler : config.poolers)
         if (pooler.of_cluster && has_password(pooler.conninfo)) return refuse(pooler.name);
 
-    auto members = with_cluster_keys({edition, sections_of_members(show(config))}, config.cluster_keys);
-    return with_poolers(std::move(members), config.poolers);
+    const auto& etcd = config.lease.etcd;
+    auto keys = config.cluster_keys;
+    keys.erase(etcd_key);
+    if (!etcd.endpoints.empty()) keys[etcd_key] = toml_string(fmt::format("{}", fmt::join(etcd.endpoints, ",")));
+
+    auto members = with_cluster_keys({edition, sections_of_members(show(config))}, keys);
+    return with_poolers(with_etcd_votes(std::move(members), etcd.votes), config.poolers);
 }
 
 Members without_defaults(Members members) {
-    members = with_poolers(std::move(members), {});
+    members = with_poolers(with_etcd_votes(std::move(members), 0), {});
     Config one_node;
     one_node.nodes.resize(1);
     for (const auto& line : postgres::split(sections_of_members(show(one_node)), '\n'))

@@ -20,11 +20,6 @@ namespace {
 // Validation compares every pair of nodes.
 constexpr std::size_t max_repeated_sections = 256;
 
-// Accepted and ignored: the first release read them for an etcd lease that was never implemented.
-bool is_obsolete(std::string_view section, std::string_view key) {
-    return section == "lease" && (key == "etcd" || key == "ca" || key == "cert" || key == "key");
-}
-
 bool breaks_the_parser(std::string_view toml) {
     try {
         static_cast<void>(toml::parse(toml));
@@ -157,7 +152,7 @@ void Reader::File::check_section(const toml::key& key, const toml::node& value) 
 
 void Reader::File::check_keys(const SectionKeys& known, const toml::table& table) {
     for (const auto& [key, value] : in_order(table))
-        if (!known.has(key->str()) && !is_obsolete(known.section, key->str()))
+        if (!known.has(key->str()))
             return fail(key->source(), fmt::format("{}.{}", known.section, shown(key->str())),
                         fmt::format("there is no such key; the nearest is {}", nearest_key(known, key->str())),
                         fmt::format("{} takes {}", known.header(), fmt::join(known.keys, ", ")));
@@ -190,6 +185,8 @@ Reader::~Reader() = default;
 void Reader::take_members(std::string_view toml, std::string path) {
     took_members_ = true;
     auto members = file_->parse(toml, path);
+    // etcd is a voter, and no host's file may add one.
+    if (auto* lease = file_->root.get_as<toml::table>("lease")) lease->erase("etcd");
     if (auto* keys = members.get(cluster_wide_section)) file_->take_cluster_keys(*keys);
     members.erase(cluster_wide_section);
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "config/etcd.hpp"
 #include "config/values.hpp"
 #include "os/invocation.hpp"
 
@@ -29,6 +30,8 @@ class OverrideFinder {
         : effective_(effective), written_(written), entries_(entries_of(effective)) {}
 
     std::optional<Override> of_key(const Entry& entry) const {
+        if (entry.label == etcd_key)
+            return compare(entry, "", "delete the key from the file, or run: pgcm config set lease.etcd=URL[,URL]");
         if (!effective_.cluster_keys.contains(entry.label)) return std::nullopt;
         return compare(entry, "", "delete the key from the file, or run: pgcm config unset " + entry.label);
     }
@@ -100,6 +103,7 @@ Sources find_sources(const Config& effective, const Reader& file, const Config& 
         else if (file.given(entry.label, entry.index.value_or(0)))
             sources.given[entry.path()] = Source::file;
     }
+    if (has_membership && file.given(etcd_key)) sources.given[etcd_key] = Source::cluster;
     if (file.given("commands.network")) sources.given["network.command"] = Source::file;
 
     if (has_membership) sources.overridden = find_overrides(effective, file, written);

@@ -2,11 +2,14 @@
 
 #include <nlohmann/json.hpp>
 
+#include "config/etcd.hpp"
+
 namespace pgcm::config {
 namespace {
 
 constexpr std::string_view transition_prefix = "\n# transition: ", proposal_prefix = "\n# proposed witness: ";
 constexpr std::string_view poolers_prefix = "\n# poolers: ";
+constexpr std::string_view etcd_proposal_prefix = "\n# proposed etcd: ", etcd_votes_prefix = "\n# etcd votes: ";
 
 // The rest of the line with that prefix.
 std::optional<std::string> annotation(const Members& members, std::string_view prefix) {
@@ -93,6 +96,30 @@ Members with_proposed_witness(Members members, const std::optional<Witness>& wit
     nlohmann::json value;
     if (witness) value = {{"name", witness->name.str()}, {"conninfo", witness->conninfo.str()}};
     return with_annotation(std::move(members), proposal_prefix, value);
+}
+
+std::vector<std::string> proposed_etcd(const Members& members) try {
+    std::vector<std::string> urls = nlohmann::json::parse(annotation(members, etcd_proposal_prefix).value_or("[]"));
+    const auto is_valid = [](const std::string& url) { return parse_etcd_endpoint(url).has_value(); };
+    return std::ranges::all_of(urls, is_valid) ? urls : std::vector<std::string>{};
+} catch (const std::exception&) {
+    return {};
+}
+
+Members with_proposed_etcd(Members members, const std::vector<std::string>& endpoints) {
+    return with_annotation(std::move(members), etcd_proposal_prefix,
+                           endpoints.empty() ? nlohmann::json{} : nlohmann::json(endpoints));
+}
+
+int etcd_votes_of(const Members& members) try {
+    constexpr int most = 512;  // the limits of nodes and witnesses together
+    return std::clamp(std::stoi(annotation(members, etcd_votes_prefix).value_or("1")), 1, most);
+} catch (const std::exception&) {
+    return 1;
+}
+
+Members with_etcd_votes(Members members, int votes) {
+    return with_annotation(std::move(members), etcd_votes_prefix, votes > 1 ? nlohmann::json(votes) : nlohmann::json{});
 }
 
 std::vector<Pooler> poolers_of(const Members& members) try {

@@ -7,6 +7,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/crc.hpp>
 
+#include "config/etcd.hpp"
 #include "config/values.hpp"
 #include "postgres/lock_keys.hpp"
 
@@ -32,7 +33,7 @@ std::vector<Voter> voters_of(const Config& config) {
 
 std::ptrdiff_t count_voters(const Config& config) {
     return std::count_if(config.nodes.begin(), config.nodes.end(), [](const Node& node) { return node.votes; }) +
-           std::ssize(config.witnesses);
+           std::ssize(config.witnesses) + config.lease.etcd.votes;
 }
 
 // libpq looks at ports only when it connects; empty when they are right.
@@ -441,6 +442,7 @@ void validate_server(Reader& reader, Config& config) {
 void validate(Reader& reader, Config& config, const HostIdentity& around) {
     validate_members(reader, config, around);
     validate_poolers(reader, config.poolers);
+    validate_etcd(reader, config);
     validate_server(reader, config);
     validate_rules(reader, config);
 }

@@ -10,6 +10,7 @@
 
 #include "failover/alerts.hpp"
 #include "failover/rules.hpp"
+#include "monitor/etcd_probe.hpp"
 #include "server/data_directory/operation_log.hpp"
 
 namespace pgcm::monitor {
@@ -79,9 +80,16 @@ Prober::Prober(asio::any_io_executor executor, postgres::Resolver& resolver, con
         probes_.push_back(std::make_unique<NodeProbe>(executor, resolver, clock, std::move(target), timeout));
 }
 
+Prober::~Prober() = default;
+
+void Prober::add(std::unique_ptr<EtcdProbe> etcd) {
+    etcd_ = std::move(etcd);
+}
+
 asio::awaitable<void> Prober::look_once(bool with_inventory) {
     std::vector<asio::awaitable<void>> looks;
     for (const auto& probe : probes_) looks.push_back(probe->observe(with_inventory));
+    if (etcd_) looks.push_back(etcd_->observe());
     co_await side_by_side(std::move(looks));
 }
 
@@ -113,6 +121,8 @@ void Prober::start(ScanSchedule scans, milliseconds inventory_period, std::funct
         spawn([=, this] { return probes_[i]->watch(scans, [=](bool changed) { looked(i, changed); }); });
         if (!probes_[i]->is_witness()) spawn([=, this] { return probes_[i]->watch_inventory(inventory_period); });
     }
+    if (etcd_)
+        spawn([=, this] { return etcd_->watch(scans, [=, this](bool changed) { looked(probes_.size(), changed); }); });
 }
 
 void Prober::stop() {
@@ -122,6 +132,7 @@ void Prober::stop() {
 
 void Prober::kick() {
     for (const auto& probe : probes_) probe->kick();
+    if (etcd_) etcd_->kick();
 }
 
 void Prober::beat(std::optional<Heartbeat> heartbeat) {
@@ -137,6 +148,7 @@ std::vector<Observation> Prober::witnesses() const {
     std::vector<Observation> some;
     for (const auto& probe : probes_)
         if (probe->is_witness()) some.push_back(probe->latest());
+    if (etcd_) some.insert(some.end(), etcd_->latest().begin(), etcd_->latest().end());
     return some;
 }
 
@@ -170,7 +182,11 @@ Observer::Observer(asio::any_io_executor executor, const config::Config& config,
       clock_(clock),
       as_(as),
       sees_all_(only.empty()),
-      prober_(executor, resolver_, clock, targets(config, only, as), config.policy.probe_timeout) {}
+      prober_(executor, resolver_, clock, targets(config, only, as), config.policy.probe_timeout) {
+    auto votes = config::etcd_voters(config);
+    std::erase_if(votes, [&](const NodeName& name) { return !only.empty() && std::ranges::count(only, name) == 0; });
+    if (!votes.empty()) prober_.add(std::make_unique<EtcdProbe>(executor, resolver_, clock, config, votes));
+}
 
 asio::awaitable<void> Observer::look(bool with_inventory) {
     const auto until = clock_.now() + 1s;

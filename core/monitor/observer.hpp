@@ -9,6 +9,8 @@ namespace pgcm::monitor {
 
 namespace asio = boost::asio;
 
+class EtcdProbe;
+
 // Runs them all, none of which waits for another, and comes back when the last has ended.
 asio::awaitable<void> side_by_side(std::vector<asio::awaitable<void>> tasks);
 
@@ -19,6 +21,9 @@ class Prober {
     // prober.
     Prober(asio::any_io_executor executor, postgres::Resolver& resolver, const Clock& clock,
            std::vector<Target> targets, milliseconds timeout);
+    ~Prober();
+    // Its votes come after the other witnesses. Before start().
+    void add(std::unique_ptr<EtcdProbe> etcd);
 
     // One look at every node; returns when the last has answered or run into its deadline.
     asio::awaitable<void> look_once(bool with_inventory);
@@ -50,6 +55,7 @@ class Prober {
 
     asio::any_io_executor executor_;
     std::vector<std::unique_ptr<NodeProbe>> probes_;
+    std::unique_ptr<EtcdProbe> etcd_;  // may be null
     std::vector<std::unique_ptr<asio::cancellation_signal>> running_;
     std::function<void(const std::string&)> failed_;
     bool stopped_ = false;

@@ -64,8 +64,7 @@ std::string against_request(const ChangeRequest& request, const View& view) {
         obstacles.push_back(outdated_agent(view));
         obstacles.push_back(absent_agent(primary, {*target.find(request.primary)}));
     }
-    if (target.witnesses.size() > request.current.witnesses.size())
-        obstacles.push_back(absent_agent(primary, target.nodes));
+    if (needs_login_test(request)) obstacles.push_back(absent_agent(primary, target.nodes));
 
     std::erase(obstacles, "");
     return obstacles.empty() ? "" : obstacles.front();

@@ -41,7 +41,7 @@ class ChangePlanner {
           standbys_after_(guaranteed_standbys(SyncRules::of(target_))) {}
 
     std::vector<ChangeStep> plan() {
-        if (!names_without(target_.witnesses, current_.witnesses).empty())
+        if (needs_login_test(request_))
             steps_.push_back({ChangeStepKind::test_witness, MembersVersion{.proposes_witness = true}});
         prepare();
         introduce_standbys();
@@ -135,6 +135,10 @@ std::vector<ChangeStep> plan_change(const ChangeRequest& request) {
     PGCM_ASSERT(std::ranges::count(request.target.nodes, request.primary, &NodePolicy::name) == 1);
 
     return ChangePlanner{request}.plan();
+}
+
+bool needs_login_test(const ChangeRequest& request) {
+    return request.tests_logins.value_or(!names_without(request.target.witnesses, request.current.witnesses).empty());
 }
 
 int guaranteed_standbys(const SyncRules& sync) {

@@ -12,6 +12,8 @@ struct ChangeRequest {
     bool needs_upgraded_agents = false;      // earlier releases would not read the target correctly
     bool drops_slot = false;
     milliseconds timeout{60'000};  // of each wait, in addition to its lock delay
+    // Whether each agent first tests its login on a witness. Empty: if the target has a new one.
+    std::optional<bool> tests_logins{};
 };
 
 // A membership version to store.
@@ -40,6 +42,7 @@ struct ChangeStep {
 // Depends only on the stored state, so the plan of an interrupted change continues it.
 std::vector<ChangeStep> plan_change(const ChangeRequest& request);
 
+bool needs_login_test(const ChangeRequest& request);
 // How many standbys have each acknowledged commit, as elections assume; 0 without sync.strict.
 int guaranteed_standbys(const SyncRules& sync);
 // The standbys that commits on that primary may wait for.

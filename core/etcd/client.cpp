@@ -1,0 +1,144 @@
+#include "etcd/client.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <boost/asio/experimental/awaitable_operators.hpp>
+#include <boost/asio/redirect_error.hpp>
+#include <boost/asio/use_awaitable.hpp>
+
+#include "etcd/credentials.hpp"
+
+namespace pgcm::etcd {
+namespace {
+
+constexpr int invalid_argument = 3, unauthenticated = 16;  // gRPC status codes
+constexpr milliseconds longest_hedging_delay = 250ms;
+// Each attempt costs etcd a bcrypt hash, and other clusters share it.
+constexpr milliseconds between_denied_logins = 3s;
+
+// There is no token, it has expired, its member was restarted, or users or roles have changed.
+bool needs_login(const Failure& failure) {
+    const auto mentions = [&](std::string_view text) { return failure.message.find(text) != std::string::npos; };
+    return failure.code == unauthenticated || mentions("invalid auth token") || mentions("user name is empty") ||
+           mentions("revision of auth store is old");
+}
+
+// Ends an attempt, so that Asio's operator || goes on waiting for the others.
+struct AttemptFailed : std::exception {};
+
+}  // namespace
+
+struct Client::Read {
+    Request request;
+    BootTime deadline;
+    nanoseconds hedging_delay;
+    std::size_t first;  // member
+    std::optional<Response> response{};
+    std::map<std::size_t, Failure> failures{};  // by member
+};
+
+Client::Client(const config::Etcd& settings, postgres::Resolver& resolver, const Clock& clock)
+    : clock_(clock), auth_file_(settings.auth_file) {
+    for (const auto& url : settings.endpoints)
+        members_.push_back(std::make_unique<Connection>(url, settings, resolver, clock));
+}
+
+asio::awaitable<Answer<Response>> Client::read(Request request, BootTime deadline) {
+    const auto delay = std::min<nanoseconds>((deadline - clock_.now()) / 4, longest_hedging_delay);
+    Read read{std::move(request), deadline, delay, current_};
+    try {
+        co_await read_from(0, read);
+    } catch (const std::exception&) {
+        if (read.failures.size() < members_.size()) throw;  // a cancellation
+    }
+    if (read.response) co_return std::move(*read.response);
+
+    Failure all{read.failures.begin()->second.reach, {}};
+    for (const auto& [member, failure] : read.failures) {
+        all.message +=
+            fmt::format("{}{}: {}", all.message.empty() ? "" : "; ", members_[member]->url(), failure.message);
+        if (failure.reach == Reach::rejecting) all.reach = failure.reach;
+    }
+    co_return tl::unexpected(std::move(all));
+}
+
+asio::awaitable<void> Client::read_from(std::size_t turn, Read& read) {
+    using namespace asio::experimental::awaitable_operators;
+    asio::steady_timer delay(co_await asio::this_coro::executor, read.hedging_delay);
+    if (turn + 1 == members_.size()) co_return co_await attempt(turn, read, delay);
+    co_await (attempt(turn, read, delay) || read_after(delay, turn + 1, read));
+}
+
+asio::awaitable<void> Client::read_after(asio::steady_timer& delay, std::size_t turn, Read& read) {
+    boost::system::error_code ignored;
+    co_await delay.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+    if (!read.response) co_await read_from(turn, read);
+}
+
+asio::awaitable<void> Client::attempt(std::size_t turn, Read& read, asio::steady_timer& delay_of_next) {
+    const auto member = (read.first + turn) % members_.size();
+    auto response = co_await call(*members_[member], read.request, read.deadline);
+    if (!response) {
+        read.failures.emplace(member, std::move(response.error()));
+        delay_of_next.expires_after(0s);
+        throw AttemptFailed{};
+    }
+    read.response = std::move(*response);
+    current_ = member;
+}
+
+asio::awaitable<Answer<Response>> Client::write(Request request, BootTime deadline) {
+    auto& member = *members_[current_];
+    auto response = co_await call(member, request, deadline);
+    if (response) co_return response;
+
+    response.error().message.insert(0, member.url() + ": ");
+    current_ = (current_ + 1) % members_.size();
+    co_return response;
+}
+
+// etcd rejects any token while its authentication is off, so a login happens only on demand.
+asio::awaitable<Answer<Response>> Client::call(Connection& member, const Request& request, BootTime deadline) {
+    const auto used = token_;
+    auto response = co_await member.post(request, used, deadline);
+    if (response || !needs_login(response.error())) co_return response;
+
+    if (token_ == used) {
+        const auto logged_in = co_await log_in(member, deadline);
+        if (!logged_in) co_return tl::unexpected(logged_in.error());
+    }
+    co_return co_await member.post(request, token_, deadline);
+}
+
+asio::awaitable<Answer<void>> Client::log_in(Connection& member, BootTime deadline) {
+    token_.clear();
+    if (auth_file_.empty())
+        co_return tl::unexpected(
+            Failure{Reach::rejecting, "it requires a user name and a password: set lease.auth_file"});
+    if (denial_ && clock_.now() - denied_at_ < between_denied_logins) co_return tl::unexpected(*denial_);
+
+    const auto credentials = read_credentials(auth_file_);
+    if (!credentials) co_return tl::unexpected(Failure{Reach::rejecting, credentials.error().what});
+
+    const Request request{"auth/authenticate", {{"name", credentials->user}, {"password", credentials->password}}};
+    const std::string no_token;
+    auto response = co_await member.post(request, no_token, deadline);
+    if (response) {
+        const auto& token = response->body["token"];
+        if (token.is_string()) token_ = token;
+        co_return Answer<void>{};
+    }
+
+    auto& failure = response.error();
+    if (failure.message.find("authentication is not enabled") != std::string::npos) co_return Answer<void>{};
+    if (failure.code == invalid_argument) {
+        failure.message += "; check " + auth_file_;
+        denial_ = failure;
+        denied_at_ = clock_.now();
+    }
+    co_return tl::unexpected(failure);
+}
+
+}  // namespace pgcm::etcd

@@ -1,0 +1,161 @@
+#include "etcd/setup.hpp"
+
+#include <fmt/format.h>
+
+#include "etcd/credentials.hpp"
+#include "etcd/store.hpp"
+#include "os/clock.hpp"
+#include "os/invocation.hpp"
+
+namespace pgcm::etcd {
+namespace {
+
+// Long enough for an election in etcd. A lost etcd must not hold up a change for the whole command timeout.
+constexpr milliseconds timeout = 5s;
+
+struct Session {
+    explicit Session(const config::Config& config) : Session(config, config.lease.etcd) {}
+    Session(const config::Config& config, const config::Etcd& settings)
+        : store(settings, config.cluster, resolver, clock),
+          deadline(clock.now() + std::min(config.command_timeout, timeout)) {}
+
+    SystemClock clock;
+    postgres::Resolver resolver;
+    Store store;
+    BootTime deadline;
+};
+
+tl::unexpected<Error> unusable(const config::Config& config, const Failure& failure) {
+    std::string hint;
+    if (failure.reach != Reach::rejecting) hint = "check the URL, and that this host can reach etcd's client port";
+    if (failure.message.find("permission denied") != std::string::npos)
+        hint = "etcdctl role grant-permission ROLE --prefix readwrite " + shell_quoted(key_prefix(config.cluster));
+    return fail(ErrorCode::refused, "could not use etcd: " + failure.message, std::move(hint));
+}
+
+Result<void> check_owner(const config::Config& config, const Snapshot& snapshot, const std::string& system) {
+    const auto owner = snapshot.at(owner_key);
+    if (owner.revision == 0 || (!system.empty() && owner.text == system)) return {};
+    return fail(ErrorCode::refused, fmt::format("another cluster with the name \"{}\" uses this etcd", config.cluster),
+                "give each cluster a name of its own (pgcm init --cluster NAME); if the other one no longer exists: "
+                "etcdctl del --prefix " +
+                    shell_quoted(key_prefix(config.cluster)));
+}
+
+asio::awaitable<Result<Snapshot>> read_snapshot(const config::Config& config, Session& session) {
+    auto snapshot = co_await session.store.read(session.deadline);
+    if (!snapshot) co_return unusable(config, snapshot.error());
+    co_return std::move(*snapshot);
+}
+
+asio::awaitable<Result<void>> set_key(const config::Config& config, std::string key, std::optional<std::string> value) {
+    Session session(config);
+    const auto set = co_await session.store.set(std::move(key), std::move(value), session.deadline);
+    if (!set) co_return unusable(config, set.error());
+    co_return Result<void>{};
+}
+
+// etcd asks for them only while its authentication is on, which may be later.
+Result<void> check_credentials(const config::Etcd& settings) {
+    if (settings.auth_file.empty()) return {};
+    return read_credentials(settings.auth_file).map([](const Credentials&) {});
+}
+
+}  // namespace
+
+asio::awaitable<Result<std::string>> check_any_endpoint(const config::Config& config) {
+    if (const auto checked = check_credentials(config.lease.etcd); !checked) co_return fail(checked.error());
+
+    Session session(config);
+    const auto snapshot = co_await read_snapshot(config, session);
+    if (!snapshot) co_return fail(snapshot.error());
+    co_return snapshot->cluster_id;
+}
+
+asio::awaitable<Result<std::string>> check_each_endpoint(const config::Config& config) {
+    const auto& endpoints = config.lease.etcd.endpoints;
+    auto one = config;
+    std::string cluster_id;
+    for (const auto& url : endpoints) {
+        one.lease.etcd.endpoints = {url};
+        auto id = co_await check_any_endpoint(one);
+        if (!id) co_return id;
+
+        // Each would give its vote to another node.
+        if (!cluster_id.empty() && *id != cluster_id)
+            co_return fail(ErrorCode::usage,
+                           fmt::format("{} and {} belong to different etcd clusters", endpoints.front(), url),
+                           "list only the members of one");
+        cluster_id = *id;
+    }
+    co_return cluster_id;
+}
+
+asio::awaitable<Result<void>> check_name(const config::Config& config, std::string system) {
+    Session session(config);
+    const auto snapshot = co_await read_snapshot(config, session);
+    if (!snapshot) co_return fail(snapshot.error());
+    co_return check_owner(config, *snapshot, system);
+}
+
+asio::awaitable<Result<void>> claim_name(const config::Config& config, std::string system) {
+    Session session(config);
+    const auto before = co_await read_snapshot(config, session);
+    if (!before) co_return fail(before.error());
+
+    Update claim{owner_key, 0, system};
+    const auto claimed = co_await session.store.update(std::move(claim), session.deadline);
+    if (!claimed) co_return unusable(config, claimed.error());
+    if (auto owned = check_owner(config, claimed->snapshot, system); !owned) co_return owned;
+
+    // An earlier cluster of this name may have left a higher version.
+    co_return co_await set_key(config, members_key, to_string(config.policy.members));
+}
+
+asio::awaitable<Result<void>> release_name(const config::Config& config, Edition last) {
+    auto done = co_await record_membership(config, last);
+    if (done) done = co_await clear_logins(config);
+    if (done) done = co_await set_key(config, owner_key, std::nullopt);
+    co_return done;
+}
+
+asio::awaitable<Result<void>> record_membership(const config::Config& config, Edition edition) {
+    Session session(config);
+    for (;;) {
+        const auto snapshot = co_await read_snapshot(config, session);
+        if (!snapshot) co_return fail(snapshot.error());
+        if (snapshot->members() > edition) co_return fail("etcd has a newer membership version");
+
+        Update record{members_key, snapshot->at(members_key).revision, to_string(edition)};
+        const auto recorded = co_await session.store.update(std::move(record), session.deadline);
+        if (!recorded) co_return unusable(config, recorded.error());
+        if (recorded->succeeded) co_return Result<void>{};
+    }
+}
+
+asio::awaitable<Result<void>> clear_logins(const config::Config& config) {
+    const auto nodes = co_await read_logins(config);
+    if (!nodes) co_return fail(nodes.error());
+
+    for (const auto& node : *nodes)
+        if (auto cleared = co_await set_key(config, login_key(node), std::nullopt); !cleared) co_return cleared;
+    co_return Result<void>{};
+}
+
+asio::awaitable<Result<void>> record_login(const config::Config& config) {
+    if (const auto checked = co_await check_each_endpoint(config); !checked) co_return fail(checked.error());
+    co_return co_await set_key(config, login_key(*config.local), std::string{"ok"});
+}
+
+asio::awaitable<Result<std::vector<NodeName>>> read_logins(const config::Config& config) {
+    Session session(config);
+    const auto snapshot = co_await read_snapshot(config, session);
+    if (!snapshot) co_return fail(snapshot.error());
+
+    std::vector<NodeName> nodes;
+    for (const auto& node : config.nodes)
+        if (snapshot->keys.contains(login_key(node.name))) nodes.push_back(node.name);
+    co_return nodes;
+}
+
+}  // namespace pgcm::etcd

@@ -1,0 +1,34 @@
+#pragma once
+// What commands check and write in etcd when a cluster begins or ends to use it. Each call has its own connections.
+#include <boost/asio/awaitable.hpp>
+
+#include "config/config.hpp"
+
+namespace pgcm::etcd {
+
+namespace asio = boost::asio;
+
+// --- these change nothing
+
+// Returns etcd's cluster ID. Error: no endpoint answers.
+asio::awaitable<Result<std::string>> check_any_endpoint(const config::Config& config);
+// The same. Error: an endpoint does not answer, or two belong to different etcd clusters.
+asio::awaitable<Result<std::string>> check_each_endpoint(const config::Config& config);
+// Error: a cluster with another system identifier has claimed this name. An empty `system` matches none.
+asio::awaitable<Result<void>> check_name(const config::Config& config, std::string system);
+
+// ---
+
+// Claims the name, or fails as check_name() does. Versions older than the cluster's present one get no vote.
+asio::awaitable<Result<void>> claim_name(const config::Config& config, std::string system);
+// Versions older than `last` get no vote, so that a node which missed the change cannot lead by the old rules.
+asio::awaitable<Result<void>> release_name(const config::Config& config, Edition last);
+// From then on etcd gives no vote to an agent with an older membership.
+asio::awaitable<Result<void>> record_membership(const config::Config& config, Edition edition);
+
+// Each agent proves by a write that it can use the endpoints of a proposal.
+asio::awaitable<Result<void>> clear_logins(const config::Config& config);
+asio::awaitable<Result<void>> record_login(const config::Config& config);
+asio::awaitable<Result<std::vector<NodeName>>> read_logins(const config::Config& config);
+
+}  // namespace pgcm::etcd
