@@ -128,6 +128,7 @@ void Agent::start() {
         (i < world_.nodes() ? view_.nodes : view_.witnesses).push_back(std::move(unseen));
     }
     sessions_.assign(voters, 0);
+    etcd_votes_.clear();
     heard_.assign(voters, std::nullopt);
     for (const auto* kept : {&disk.record.votes, &disk.record.unripe})
         for (const auto& vote : *kept)

@@ -99,6 +99,10 @@ class Agent {
     static bool at_voter(World& world, Server& server, const Question& question, Reply& reply);
     void note_answer(std::size_t voter, const Reply& reply);
     void close_session(std::size_t voter, int session);
+    struct EtcdExchange;  // etcd.cpp
+    void ask_etcd(const failover::VoterRequest& request);
+    void write_to_etcd(const std::shared_ptr<EtcdExchange>& exchange, const failover::EtcdVote::Write& write);
+    void end_etcd_exchange(const EtcdExchange& exchange, Came came);
 
     void begin(const Action& action);
     void abandon_work();
@@ -153,6 +157,7 @@ class Agent {
     bool reads_members_ = false;
     bool looking_at_host_ = false;
     std::vector<int> sessions_;
+    std::map<int, std::shared_ptr<failover::EtcdVote>> etcd_votes_;  // by host
     std::vector<std::optional<Time>> heard_;  // of each voter: the first answer that this agent knows of, in true time
     std::optional<BootTime> wakes_at_;
     BootTime written_by_{};  // all that was given to the disk so far

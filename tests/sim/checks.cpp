@@ -195,8 +195,9 @@ void World::voted(int voter, int agent, Term promised, bool newly, Time asked) {
         if (stood) last += std::max<Time>(place.thawed_at - place.froze_at, 0ms);
         const bool was_its_own = there.granted[at].ripe_at <= schedule.now() || is_lent(voter, agent);
         const bool still_its_own = was_its_own && schedule.now() < last + longest_vote();
-        const bool given = std::any_of(there.sessions.begin(), there.sessions.end(),
-                                       [&](const Session& session) { return session.favours == agent; });
+        const bool given =
+            there.was_given || std::any_of(there.sessions.begin(), there.sessions.end(),
+                                           [&](const Session& session) { return session.favours == agent; });
         // A lock that comes back while its vote still counts was never anybody else's: the vote was given before.
         auto longest = setting.ttl_of(agent);
         for (int other = 0; other < nodes(); ++other) {

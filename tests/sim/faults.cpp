@@ -28,7 +28,9 @@ void World::wake(int number, bool clock_too) {
             const bool stood_too = host.clock_stood_until > *there.clock.stands_since - setting.ttl;
             return host.number != number && (host.clock.stands_since || stood_too);
         });
-        if (stood < (slow ? 1900ms : 1300ms) || jumped || both) there.unnoticed_until = schedule.now();
+        // etcd tells its time in whole seconds.
+        if (stood < (slow ? 1900ms : 1300ms) + (setting.etcd ? 1s : 0s) || jumped || both)
+            there.unnoticed_until = schedule.now();
         there.clock.stood += stood;
         there.clock_stood_from = *there.clock.stands_since;
         there.clock.stands_since.reset();
@@ -119,6 +121,7 @@ bool World::strike_process(const Fault& fault, int node) {
             later(node, 30ms, [this, node, agent] { on_host(node, [agent] { agent->start(); }); });
             return true;
         case FaultKind::forget:
+            if (server(node).etcd) server(node).etcd->lose_data();
             if (agent == nullptr || !on) return true;
             agent->kill();
             agent->disk.state = {};
@@ -158,7 +161,9 @@ bool World::strike_process(const Fault& fault, int node) {
             for (int i = 0; i < count(); ++i)
                 schedule.after(dice.between(0ms, 200ms), [this, i] { server(i).end_sessions(); });
             return true;
-        case FaultKind::kill_sessions: return server(node).end_sessions(), true;
+        case FaultKind::kill_sessions:
+            if (server(node).etcd) server(node).etcd->revoke();
+            return server(node).end_sessions(), true;
         default: return false;
     }
 }

@@ -200,6 +200,8 @@ Options parse(const std::vector<std::string>& words) {
             options.kind = Worlds::witnessed;
         else if (*word == "--reconfigured")
             options.kind = Worlds::reconfigured;
+        else if (*word == "--etcd")
+            options.kind = Worlds::etcd;
         else if (*word == "--maintained")
             options.kind = Worlds::maintained;
         else if (*word == "--defaults")

@@ -13,6 +13,13 @@ WallTime date_of(const World& world, int host) {
     return WallTime{std::chrono::duration_cast<std::chrono::microseconds>(1h + world.schedule.now() + off)};
 }
 
+std::vector<NodeName> all_nodes(const Setting& setting) {
+    std::vector<NodeName> names;
+    names.reserve(static_cast<std::size_t>(setting.nodes));
+    for (int node = 0; node < setting.nodes; ++node) names.push_back(node_name(node));
+    return names;
+}
+
 Observation observe(World& world, Server& server, int number) {
     Observation seen;
     seen.reach = Reach::accepting;
@@ -25,6 +32,7 @@ Observation observe(World& world, Server& server, int number) {
         seen.vote->ttl = holder->ttl;
         seen.vote->ripens = holder->ripens;
     }
+    if (server.etcd) seen.vote = failover::vote_in(server.etcd->read(world.boot(number)), all_nodes(world.setting));
     if (server.witness) {
         seen.role = Role::primary;
         return seen;

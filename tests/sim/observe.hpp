@@ -16,4 +16,6 @@ WallTime date_of(const World& world, int host);
 // What a command sees that begins on the node in this moment.
 View look_around(World& world, int node, const Members& members);
 
+std::vector<NodeName> all_nodes(const Setting& setting);
+
 }  // namespace pgcm::sim

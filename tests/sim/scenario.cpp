@@ -386,6 +386,28 @@ Scenario draw_witnessed(std::uint64_t seed) {
     return scenario;
 }
 
+// One vote less than there are nodes.
+void move_lease_to_etcd(Setting& s, Dice& dice) {
+    s.nodes = pick(dice, std::vector{2, 2, 2, 3, 3, 4});
+    s.witnesses = s.nodes - 1;
+    s.etcd = true;
+}
+
+// Outages, elections, leases that end early, and lost data. Each strikes all of etcd's votes.
+void draw_etcd_faults(Scenario& scenario, Time until) {
+    using K = FaultKind;
+    Dice dice{scenario.seed ^ 0xE7CD};
+    const auto& s = scenario.setting;
+    for (int faults = dice.below(4); faults > 0; --faults) {
+        const auto kind = pick(dice, std::vector{K::crash_server, K::crash_server, K::pause_host, K::isolate, K::slow,
+                                                 K::kill_sessions, K::forget});
+        const Time at = dice.between(2500ms, until);
+        const Time lasts = dice.chance(0.5) ? dice.between(100ms, 800ms) : dice.between(1s, 6s);
+        for (int vote = s.nodes; vote < s.nodes + s.witnesses; ++vote)
+            scenario.faults.push_back({at, kind, vote, 0, lasts});
+    }
+}
+
 Scenario draw_calm(std::uint64_t seed) {
     using K = FaultKind;
     static const std::vector<K> bag{K::pause_host,    K::pause_agent, K::crash_agent, K::restart_agent, K::cut_both,
@@ -429,12 +451,18 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
     if (worlds == Worlds::growing) return draw_growing(seed);
     if (worlds == Worlds::witnessed) return draw_witnessed(seed);
     if (worlds == Worlds::reconfigured) return draw_reconfigured(seed);
+    if (worlds == Worlds::etcd && seed % 5 == 0) {
+        auto scenario = draw_witnessed(seed);
+        scenario.setting.etcd = true;
+        return scenario;
+    }
     const bool forging = worlds == Worlds::forging;
     Dice dice{seed};
     Scenario scenario;
     scenario.seed = seed;
     const bool is_new = worlds == Worlds::defaults || worlds == Worlds::maintained;
     scenario.setting = is_new ? draw_new_cluster(dice) : draw_setting(dice, forging);
+    if (worlds == Worlds::etcd) move_lease_to_etcd(scenario.setting, dice);
     if (!is_new) draw_ttl(scenario);
     if (worlds == Worlds::adopted) draw_adopted(scenario);
     if (worlds == Worlds::maintained) draw_unpromotable(scenario);
@@ -453,6 +481,7 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
         scenario.faults.push_back(fault);
     }
     if (dice.chance(0.4)) draw_plot(scenario, dice, until);
+    if (worlds == Worlds::etcd) draw_etcd_faults(scenario, until);
     if (!forging) draw_orders(scenario, until);
     if (!forging) draw_losses(scenario, until);
     if (!forging) draw_commands(scenario, until);

@@ -72,6 +72,7 @@ struct Setting {
     Quorum quorum = Quorum::majority;
     int nodes = 3;
     int witnesses = 0;
+    bool etcd = false;  // the witnesses are votes in etcd; each can fail alone, too
     milliseconds ttl{2000}, fence_margin{500}, scan_period{250}, probe_timeout{250}, failover_after{0};
     milliseconds primary_start_timeout{5000};
     milliseconds suspect_after{200};
@@ -133,6 +134,7 @@ enum class Worlds {
     reconfigured,  // while cluster-wide keys change
     defaults,      // strict, as `pgcm init` and `pgcm join` leave a cluster; half of them with the default timings
     maintained,    // the same with a standby that is in maintenance or nofailover
+    etcd,          // with the lease in etcd, also while that begins or ends
     calm,          // an hour with the default timings, and what every cluster must bear without a failover
 };
 Scenario draw(std::uint64_t seed, Worlds worlds = Worlds::usual);

@@ -31,6 +31,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.nodes = std::stoi(value);
     else if (key == "witnesses")
         s.witnesses = std::stoi(value);
+    else if (key == "etcd")
+        s.etcd = value == "1";
     else if (key == "ttl")
         s.ttl = duration();
     else if (key.rfind("ttl_", 0) == 0)
@@ -106,6 +108,7 @@ std::string write(const Scenario& scenario) {
     if (!s.outside.empty()) out << " outside=" << s.outside;
     if (!s.nofailover.empty()) out << " nofailover=" << s.nofailover;
     if (!s.maintenance.empty()) out << " maintenance=" << s.maintenance;
+    if (s.etcd) out << " etcd=1";
     if (s.late_names) out << " late_names=1";
     if (s.reconfigured != Reconfigured::nothing) out << " reconfigured=" << name_of(s.reconfigured);
     if (s.calm) out << " calm=1";

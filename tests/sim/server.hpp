@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "etcd.hpp"
 #include "model/lease.hpp"
 #include "model/lsn.hpp"
 #include "schedule.hpp"
@@ -70,7 +71,9 @@ struct Server {
     std::vector<bool> looks;           // of each node: its agent keeps a session to look with
     std::vector<std::string> remarks;  // of each node: what its agent said there last
     std::vector<Word> words;
-    std::optional<Word> told;  // the last of them; for the checks alone
+    std::optional<EtcdStore> etcd;  // a witness of that kind has no sessions
+    bool was_given = false;         // its key was last taken from a release in the taker's favour; for the checks alone
+    std::optional<Word> told;       // the last of them; for the checks alone
 
     // What is true of the votes, whoever believes in what; for the checks alone.
     std::vector<Time> backed_at;  // of each node: when a question of its agent last found or left the lock its own

@@ -8,6 +8,7 @@ namespace pgcm::sim {
 
 void Agent::ask_voter(const failover::VoterRequest& request) {
     const auto v = static_cast<std::size_t>(voters_[request.voter]);
+    if (world_.server(static_cast<int>(v)).etcd) return ask_etcd(request);
     const int session = sessions_[v];
     if (request.ask.kind == failover::QuestionKind::close) return close_session(v, session);
     const auto sent = now();

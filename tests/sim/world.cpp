@@ -26,6 +26,7 @@ World::World(const Scenario& what)
         auto& server = servers.emplace_back();
         server.number = i;
         server.witness = i >= setting.nodes;
+        if (server.witness && setting.etcd) server.etcd.emplace();
         server.flushed.assign(n, 0);
         server.attached.assign(n, false);
         server.slots.assign(n, i == 0);
@@ -158,6 +159,7 @@ bool World::start_server(int node) {
             if (started.life != life || started.state != ServerState::starting) return;
             started.state = ServerState::up;
             started.up_since = schedule.now();
+            if (started.etcd) started.etcd->elect_leader(boot(node));
             started.waits_by = started.sync_names;
             started.primary = started.witness ? false : !started.standby_signal;
             // A primary that crashed lets nobody in before all is replayed. A standby begins at its last restart point,
