@@ -3,7 +3,8 @@
 #include <iostream>
 
 #include "bootstrap/set_up.hpp"
-#include "config/lookup.hpp"
+#include "config/directory.hpp"
+#include "config/instance.hpp"
 #include "exit.hpp"
 #include "options.hpp"
 #include "os/files.hpp"
@@ -31,10 +32,13 @@ struct SetUpFlags {
             ->type_name("DIR");
         change.add_to(command, asks);
     }
-    bootstrap::SetUpRequest complete(const Options& options) const {
+    Result<bootstrap::SetUpRequest> complete(const Options& options) const {
         auto complete = request;
         if (!request.data_dir.empty()) complete.data_dir = absolute(request.data_dir);
-        complete.config_file = absolute(config::file_to_write(options.config_file));
+        complete.instance = options.instance.value_or("");
+        complete.config_file = absolute(options.instance ? config::instance_file_to_write(*options.instance)
+                                                         : config::file_to_write(options.config_file));
+        if (config::is_directory(complete.config_file)) return fail(directory_error(complete.config_file));
         complete.dry_run = change.dry_run;
         complete.progress = progress(options);
         return complete;
@@ -80,9 +84,11 @@ Result<std::string> read_code() {
 // Without a host: the local server streams already, and only the list of members lacks it.
 Result<int> join(const std::string& host, const SetUpFlags& flags, const Options& options) {
     if (!host.empty()) {
+        const auto request = flags.complete(options);
+        if (!request) return fail(request.error());
         const auto code = read_code();
         if (!code) return fail(code.error());
-        return tell_line(bootstrap::join(host, *code, flags.complete(options)), options);
+        return tell_line(bootstrap::join(host, *code, *request), options);
     }
     const auto config = configuration_to_change(options, true);
     if (!config) return fail(config.error());
@@ -94,9 +100,12 @@ Result<int> join(const std::string& host, const SetUpFlags& flags, const Options
 
 Command add_init(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("init", "Make this host's server the first node of a cluster");
-    auto cluster = std::make_shared<std::string>("main");
+    auto cluster = std::make_shared<std::optional<std::string>>();
     auto flags = std::make_shared<SetUpFlags>();
-    command->add_option("--cluster", *cluster, "The name of the cluster (default: main)")->type_name("NAME");
+    command->add_option("--cluster", *cluster, "The name of the cluster (default: that of the instance, or main)")
+        ->type_name("NAME");
+    command->add_option("--http-port", flags->request.http_port, "The agents' HTTP port; they also use the next port")
+        ->type_name("PORT");
     command->add_flag("--adopt", flags->request.adopt, "Use a running server; do not create or start one");
     command->add_flag("--restart", flags->request.restart,
                       "Restart the server for new settings even if clients are connected");
@@ -109,8 +118,12 @@ Command add_init(CLI::App& app, Options& options) {
     flags->add_to(*command, true);
     return {command, [=, &options]() -> Result<int> {
                 auto request = flags->complete(options);
-                request.agree = [&](const std::string& plan) { return flags->change.confirm(options, plan); };
-                return tell_line(bootstrap::init(*cluster, request), options);
+                if (!request) return fail(request.error());
+                if (command->count("--http-port") > 0 && (request->http_port < 1024 || request->http_port > 65534))
+                    return fail(ErrorCode::usage, "--http-port must be between 1024 and 65534");
+                request->agree = [&](const std::string& plan) { return flags->change.confirm(options, plan); };
+                return tell_line(bootstrap::init(cluster->value_or(options.instance.value_or("main")), *request),
+                                 options);
             }};
 }
 

@@ -24,13 +24,13 @@ void pause_poolers_of(const ServedDirectory& server) {
 
 }  // namespace
 
-Result<int> stop_servers_at_host_shutdown() {
+Result<int> stop_servers_at_host_shutdown(const std::string& instance) {
     const auto shutting_down = host_is_shutting_down();
     if (!shutting_down)
         return fail("could not determine whether the host is shutting down: " + shutting_down.error().what);
     if (!*shutting_down) return done;
 
-    const auto servers = servers_of_service();
+    const auto servers = servers_of_service(instance);
     if (!servers.empty()) pause_poolers_of(servers.front());
     for (const auto& directory : servers)
         (void)print("the host is shutting down: stopping the server in " + directory.path);

@@ -1,6 +1,7 @@
 // Dispatch: argv to a command, its result to an exit code.
 #include <cstdio>
 
+#include "config/instance.hpp"
 #include "exit.hpp"
 #include "hba.hpp"
 #include "options.hpp"
@@ -16,7 +17,9 @@ namespace pgcm::cmd {
 namespace {
 
 void add_global_flags(CLI::App& app, Options& options) {
-    app.add_option("-c,--config", options.config_file, "Configuration file")->type_name("FILE");
+    app.add_option("-c,--config", options.config_file, "Configuration file; for status and serve also a directory")
+        ->type_name("FILE");
+    app.add_option("-I,--instance", options.instance, "One of several clusters on this host")->type_name("NAME");
     app.add_flag("--json", options.json, "Print JSON, even at a terminal");
     app.add_flag("--table", options.table, "Print tables and text, even to a pipe");
     app.add_flag("-v,--verbose", options.verbosity, "Log more detail to standard error; may be repeated");
@@ -33,6 +36,21 @@ int report(const Error& error, const Options& options) {
     const auto text = as_json ? output::error_json(error, output::Layout::line) + "\n" : output::error_text(error, {});
     if (!tell_log(Severity::critical, text)) std::fputs(text.c_str(), stderr);
     return exit_of(error.code);
+}
+
+Result<void> check_global_flags(const Options& options) {
+    if (options.json && options.table)
+        return fail(ErrorCode::usage, "--json and --table cannot be used together", "omit one of them");
+    if (options.instance && options.config_file)
+        return fail(ErrorCode::usage, "--config and --instance cannot be used together", "omit one of them");
+    return options.instance ? config::check_instance_name(*options.instance) : Result<void>{};
+}
+
+Error for_instance(Error error, const std::vector<Command>& commands, const Options& options) {
+    std::set<std::string> names;
+    for (const auto& command : commands) names.insert(command.app->get_name());
+    error.hint = config::hint_for_instance(error.hint, options.instance.value_or(""), names);
+    return error;
 }
 
 // The command line was wrong, or --help or --version was asked for.
@@ -74,12 +92,11 @@ int run(int argc, char** argv) {
     } catch (const CLI::ParseError& error) {
         return end_of_parsing(app, error);
     }
-    if (options.json && options.table)
-        return report({ErrorCode::usage, "--json and --table cannot be used together", "omit one of them"}, {});
+    if (const auto checked = check_global_flags(options); !checked) return report(checked.error(), options);
     for (const auto& command : commands) {
         if (!command.app->parsed()) continue;
         const auto code = command.run();
-        return code ? *code : report(code.error(), options);
+        return code ? *code : report(for_instance(code.error(), commands, options), options);
     }
     return report({ErrorCode::usage, "no command specified", "pgcm --help lists the commands"}, {});
 }
@@ -97,7 +114,7 @@ int main(int argc, char** argv) {
         return code ? *code : pgcm::cmd::report(code.error(), {});
     }
     if (command == "internal-host-shutdown") {
-        const auto code = pgcm::cmd::stop_servers_at_host_shutdown();
+        const auto code = pgcm::cmd::stop_servers_at_host_shutdown(argc > 2 ? argv[2] : "");
         return code ? *code : pgcm::cmd::report(code.error(), {});
     }
     if (command == pgcm::cmd::drain_command) {

@@ -3,11 +3,18 @@
 #include <cstdio>
 #include <iostream>
 
+#include "config/directory.hpp"
+#include "config/instance.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
 #include "os/terminal.hpp"
 
 namespace pgcm::cmd {
+
+Error directory_error(const std::string& path) {
+    return {ErrorCode::usage, path + " is a directory, and this command works on one cluster",
+            "specify a file with --config, or use --instance NAME; only status and serve take a directory"};
+}
 
 bool Options::for_people() const {
     return table || (!json && at_terminal(Stream::output));
@@ -20,11 +27,25 @@ output::Style Options::style() const {
     return {color == Color::automatic ? colorful : color == Color::always, terminal ? terminal->columns : 0};
 }
 
+Result<std::string> Options::configuration_path() const {
+    return instance ? config::find_instance_file(*instance) : config::find_file(config_file);
+}
+
+std::optional<std::string> Options::configuration_directory() const {
+    const auto path = configuration_path();
+    return path && config::is_directory(*path) ? std::optional{*path} : std::nullopt;
+}
+
 Result<config::Config> Options::configuration(bool needs_local) const {
-    const auto path = config::find_file(config_file);
+    const auto path = configuration_path();
     if (!path) return fail(path.error());
+    if (config::is_directory(*path)) return fail(directory_error(*path));
     auto config = config::load(*path);
     if (!config && config.error().hint.empty()) config.error().hint = "pgcm.toml(5) describes the file";
+    // It would read the membership of the default cluster, and overwrite the state of its agent.
+    if (config && instance && config->local && config->state_dir == state_folder())
+        return fail(ErrorCode::usage, config->path + ": an instance cannot use the default state directory",
+                    "set dir = \"" + config::instance_state_dir(*instance) + "\" in [state]");
     if (config && !config->local && config->policy.members != Edition{}) {
         const std::string removed = "this host is no longer a member of the cluster";
         const auto hint =

@@ -12,6 +12,7 @@ enum class Color { automatic, always, never };
 
 struct Options {
     std::optional<std::string> config_file;
+    std::optional<std::string> instance;
     bool json = false;
     bool table = false;
     int verbosity = 0;
@@ -23,6 +24,10 @@ struct Options {
     // A table for people: --table, or a terminal without --json.
     bool for_people() const;
     output::Style style() const;  // colour and width of the terminal
+    // The file or directory that the flags or the environment name, else the default file.
+    Result<std::string> configuration_path() const;
+    // The same, if it is a directory: only status and serve take one.
+    std::optional<std::string> configuration_directory() const;
     // Reads the configuration; the local node must be known where `needs_local`.
     Result<config::Config> configuration(bool needs_local = false) const;
     // The same for commands that connect to servers: calls act_as_agent_user().
@@ -108,13 +113,16 @@ inline constexpr std::string_view drain_command = "internal-drain";
 Result<int> drain_poolers();
 
 // Does nothing unless the host is shutting down.
-Result<int> stop_servers_at_host_shutdown();
+Result<int> stop_servers_at_host_shutdown(const std::string& instance);
 
 Result<int> record_guard_stop(const std::string& state_dir, const std::string& node);
 
 // For root only: switches to the agent's user, or at least uses the password file of the server's user.
 Result<void> act_as_agent_user(const config::Config& config);
 void use_server_passwords(const config::Config& config);
+
+// For a command that takes one configuration file.
+Error directory_error(const std::string& path);
 
 // Error: usage, if the configuration has no such node. `flag` is empty for an argument.
 Result<NodeName> node_named(const std::string& text, const config::Config& config, const std::string& flag = {});

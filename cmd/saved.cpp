@@ -54,7 +54,7 @@ Result<Saved> saved_view(const std::string& path, const std::vector<std::string>
     if (!view) return fail(in_file(path, view.error()));
     const auto config = options.configuration();
     // Without any configuration the view must do; a wrong one is told.
-    if (!config && options.config_file) return fail(config.error());
+    if (!config && (options.config_file || options.instance)) return fail(config.error());
     auto policy = config && config->policy.cluster == view->cluster ? config->policy : policy_of(*view);
     return Saved{false, {{*view, {}, std::move(policy), 0, {}, {}}}, {}};
 }

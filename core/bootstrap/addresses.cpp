@@ -75,13 +75,25 @@ Result<void> check_address(const std::string& address, bool on_loopback) {
     return {};
 }
 
-std::string http_listen_value(const std::string& address) {
-    if (address.starts_with("127.")) return fmt::format(R"("{}:9889")", address);
+std::string http_listen_value(const std::string& address, int port) {
+    if (address.starts_with("127.")) return fmt::format(R"("{}:{}")", address, port);
 
     // The node's own address may not be configured yet when the agent starts.
     const auto is_ipv6 = [](const std::string& ip) { return ip.find(':') != std::string::npos; };
-    return std::ranges::any_of(agent::ip_addresses_of(address), is_ipv6) ? R"(["0.0.0.0:9889", "[::]:9889"])"
-                                                                         : R"("0.0.0.0:9889")";
+    if (std::ranges::any_of(agent::ip_addresses_of(address), is_ipv6))
+        return fmt::format(R"(["0.0.0.0:{0}", "[::]:{0}"])", port);
+    return fmt::format(R"("0.0.0.0:{}")", port);
+}
+
+bool is_port_free(int port, const std::string& address) {
+    using boost::asio::ip::tcp;
+    boost::asio::io_context io;
+    boost::system::error_code error;
+    const auto place = boost::asio::ip::make_address_v4(address.starts_with("127.") ? address : "0.0.0.0", error);
+    tcp::acceptor acceptor(io, tcp::v4());
+    acceptor.set_option(tcp::acceptor::reuse_address(true));
+    acceptor.bind({place, static_cast<std::uint16_t>(port)}, error);
+    return !error;
 }
 
 std::string http_address_for_standby(const std::string& of_primary, const std::string& address) {

@@ -4,12 +4,16 @@
 
 namespace pgcm::bootstrap {
 
+inline constexpr int default_http_port = 9889;
+
 Result<std::string> first_host_address();
 // Error: the other hosts would not reach this one there. `on_loopback`: they are all on this machine.
 Result<void> check_address(const std::string& address, bool on_loopback);
 // serve.listen as TOML, so that a load balancer reaches the health checks. Several nodes on one machine have a loopback
 // address each, and listen there.
-std::string http_listen_value(const std::string& address);
+std::string http_listen_value(const std::string& address, int port);
+// Whether a node at `address` could listen there.
+bool is_port_free(int port, const std::string& address);
 // An entry of the primary's serve.listen for a standby: an address of the primary's host is replaced by `address`.
 std::string http_address_for_standby(const std::string& of_primary, const std::string& address);
 

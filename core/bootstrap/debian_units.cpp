@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "bootstrap/programs.hpp"
+#include "os/watch_unit.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
@@ -14,11 +15,11 @@ ExecReload=-/bin/sh -c 'for version in $$(ls /etc/postgresql); do \
     /usr/bin/pg_ctlcluster --skip-systemctl-redirect $$version {0} reload 2>/dev/null; done; true'
 )";
 
-// {0} is the pg_ctlcluster command for the server.
+// {0} is the pg_ctlcluster command for the server, and {1} the unit of its agent.
 constexpr std::string_view instance_drop_in =
     R"(# Written by pgcm, whose agent starts and stops this server outside of this unit.
 [Unit]
-Description=PostgreSQL Cluster %i (managed by pgcm-watch.service)
+Description=PostgreSQL Cluster %i (managed by {1}.service)
 # Do not remain in the state "failed" after a refused start, or after pgcm has stopped the server.
 CollectMode=inactive-or-failed
 
@@ -32,22 +33,26 @@ ExecStop=
 ExecStop=/bin/sh -c 'test -z "$$MAINPID" || exec {0} stop -m fast'
 )";
 
-Result<void> write_drop_in(const std::string& unit, const std::string& text) {
+Result<void> write_drop_in(const std::string& unit, const std::string& name, const std::string& text) {
     const auto folder = "/etc/systemd/system/" + unit + ".service.d";
     if (auto made = make_directories(folder, 0755); !made) return made;
-    return write_file(folder + "/pgcm.conf", text, std::nullopt, 0644);
+    return write_file(folder + "/" + name + ".conf", text, std::nullopt, 0644);
 }
 
 }  // namespace
 
-Result<void> adapt_debian_units(const HostServer& server) {
-    const auto instance = server.version + "-" + server.name;
-    const auto control = "/usr/bin/pg_ctlcluster --skip-systemctl-redirect " + instance;
+Result<void> adapt_debian_units(const HostServer& server, const std::string& instance) {
+    const auto cluster = server.version + "-" + server.name;
+    const auto control = "/usr/bin/pg_ctlcluster --skip-systemctl-redirect " + cluster;
+    // All servers of the host share postgresql.service.
+    const auto reload_name = instance.empty() ? "pgcm" : "pgcm@" + instance;
 
     auto done = write_file(server.config_dir() + "/start.conf",
                            "# pgcm's agent starts this server after it has checked the other nodes.\nmanual\n");
-    if (done) done = write_drop_in("postgresql", fmt::format(reload_drop_in, server.name));
-    if (done) done = write_drop_in("postgresql@" + instance, fmt::format(instance_drop_in, control));
+    if (done) done = write_drop_in("postgresql", reload_name, fmt::format(reload_drop_in, server.name));
+    if (done)
+        done = write_drop_in("postgresql@" + cluster, "pgcm",
+                             fmt::format(instance_drop_in, control, watch_unit(instance)));
     if (done) done = run_program(program({"systemctl", "daemon-reload"}));
     return done;
 }

@@ -5,6 +5,6 @@
 namespace pgcm::bootstrap {
 
 // Disables the start at boot, and writes drop-ins for postgresql.service and postgresql@.service. Needs root.
-Result<void> adapt_debian_units(const HostServer& server);
+Result<void> adapt_debian_units(const HostServer& server, const std::string& instance);
 
 }  // namespace pgcm::bootstrap

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
+#include <algorithm>
 #include <sstream>
 
+#include "bootstrap/addresses.hpp"
 #include "bootstrap/programs.hpp"
 #include "os/server_processes.hpp"
 
@@ -44,16 +44,9 @@ std::vector<HostServer> debian_clusters() {
 }
 
 // PostgreSQL's own, or the next one that nobody has.
-std::string free_port() {
-    using boost::asio::ip::tcp;
-    boost::asio::io_context io;
-    for (unsigned short port = 5432; port != 0; ++port) {
-        tcp::acceptor acceptor(io, tcp::v4());
-        boost::system::error_code taken;
-        acceptor.set_option(tcp::acceptor::reuse_address(true));
-        acceptor.bind({tcp::v4(), port}, taken);
-        if (!taken) return std::to_string(port);
-    }
+std::string free_port(const std::set<int>& taken = {}) {
+    for (int port = 5432; port <= UINT16_MAX; ++port)
+        if (!taken.contains(port) && is_port_free(port, "")) return std::to_string(port);
     return "5432";
 }
 
@@ -99,16 +92,44 @@ std::vector<HostServer> rhel_clusters() {
     return found;
 }
 
-Result<HostServer> default_new_server() {
+// Debian's postgresql@.service takes a dash for the end of the version.
+std::string server_name_of(std::string instance) {
+    std::ranges::replace(instance, '-', '_');
+    return instance;
+}
+
+Result<HostServer> default_new_server(const std::string& instance) {
+    const auto folder = instance.empty() ? "data" : instance;
     if (const auto packaged = packaged_installations(); !packaged.empty()) {
         const auto& [version, bin_dir] = packaged.front();
-        if (bin_dir.starts_with("/usr/pgsql-")) return in_directory("/var/lib/pgsql/" + version + "/data", bin_dir);
-        return debian_cluster(version, "main");
+        if (bin_dir.starts_with("/usr/pgsql-"))
+            return in_directory("/var/lib/pgsql/" + version + "/" + folder, bin_dir);
+        return debian_cluster(version, instance.empty() ? "main" : server_name_of(instance));
     }
-    auto server = in_directory("/var/lib/pgsql/data", "");
+    auto server = in_directory("/var/lib/pgsql/" + folder, "");
     if (!server || exists("/var/lib/pgsql").value_or(false)) return server;
     return fail(ErrorCode::usage, "the PostgreSQL in " + server->bin_dir + " has no default data directory",
                 "specify one with --pgdata DIR");
+}
+
+Result<HostServer> select_server(const std::string& data_dir, const std::string& bin_dir, const ServerSearch& search) {
+    auto found = debian_clusters();
+    if (!data_dir.empty()) {
+        for (const auto& server : found)
+            if (server.data_dir == data_dir) return server;
+        return in_directory(data_dir, bin_dir);
+    }
+    if (found.empty()) found = rhel_clusters();
+    std::erase_if(found, [&](const HostServer& server) {
+        if (!search.instance.empty()) return server.name != server_name_of(search.instance);
+        return search.taken_directories.contains(real_place(server.data_dir));
+    });
+    if (found.empty()) return default_new_server(search.instance);
+    if (found.size() == 1) return found.front();
+
+    std::string names;
+    for (const auto& server : found) names += (names.empty() ? "" : ", ") + server.data_dir;
+    return fail(ErrorCode::usage, "this host has more than one server: " + names, "choose one with --pgdata DIR");
 }
 
 }  // namespace
@@ -121,20 +142,11 @@ void read_postmaster_pid(HostServer& server) {
     server.socket_dir = lines[4];
 }
 
-Result<HostServer> find_server(const std::string& data_dir, const std::string& bin_dir) {
-    auto found = debian_clusters();
-    if (!data_dir.empty()) {
-        for (const auto& server : found)
-            if (server.data_dir == data_dir) return server;
-        return in_directory(data_dir, bin_dir);
-    }
-    if (found.empty()) found = rhel_clusters();
-    if (found.empty()) return default_new_server();
-    if (found.size() == 1) return found.front();
-
-    std::string names;
-    for (const auto& server : found) names += (names.empty() ? "" : ", ") + server.data_dir;
-    return fail(ErrorCode::usage, "this host has more than one server: " + names, "choose one with --pgdata DIR");
+Result<HostServer> find_server(const std::string& data_dir, const std::string& bin_dir, const ServerSearch& search) {
+    auto server = select_server(data_dir, bin_dir, search);
+    // pg_createcluster chooses the port of a Debian cluster.
+    if (server && !server->runs && !server->is_debian_cluster()) server->port = free_port(search.taken_ports);
+    return server;
 }
 
 Result<void> create_directory_for(const HostServer& server, const std::string& path) {

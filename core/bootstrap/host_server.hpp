@@ -1,5 +1,7 @@
 #pragma once
 // The PostgreSQL server of this host before pgcm manages it: how it is found and created. All of it blocks.
+#include <set>
+
 #include "os/files.hpp"
 #include "postgres/conninfo.hpp"
 
@@ -10,6 +12,7 @@ struct HostServer {
     std::string name;     // of Debian's cluster, "main"; empty: created by initdb
     std::string data_dir, bin_dir, owner = is_superuser() ? "postgres" : user_name();
     std::string port = "5432", socket_dir;
+    std::string passfile;          // of an instance; empty: the owner's default one
     postgres::Conninfo superuser;  // its user and password, once find_superuser() has run
     bool exists = false, runs = false;
 
@@ -21,9 +24,18 @@ struct HostServer {
     std::optional<Account> account() const { return account_of(is_superuser() ? owner : "").value_or(std::nullopt); }
 };
 
+// On a host with several clusters.
+struct ServerSearch {
+    std::string instance;
+    std::set<std::string> taken_directories;  // without symbolic links
+    std::set<int> taken_ports;
+};
+
 // The server in that directory. Without one: the only server of the distribution's packages, or the one that they would
-// create. `bin_dir` is searched first for its programs. Error: usage, when there are several, or no PostgreSQL at all.
-Result<HostServer> find_server(const std::string& data_dir, const std::string& bin_dir);
+// create; for an instance, the one with its name. `bin_dir` is searched first for its programs. Error: usage, when
+// there are several, or no PostgreSQL at all.
+Result<HostServer> find_server(const std::string& data_dir, const std::string& bin_dir,
+                               const ServerSearch& search = {});
 // Updates `runs`, and the port and socket directory of a running server.
 void read_postmaster_pid(HostServer& server);
 

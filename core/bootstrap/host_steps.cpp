@@ -7,11 +7,14 @@
 #include "agent/admission.hpp"
 #include "bootstrap/blocking.hpp"
 #include "bootstrap/debian_units.hpp"
+#include "bootstrap/passfile.hpp"
 #include "bootstrap/programs.hpp"
 #include "bootstrap/sql.hpp"
+#include "config/instance.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
 #include "os/effective_user.hpp"
+#include "os/watch_unit.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
@@ -64,9 +67,21 @@ std::string node_section(const std::string& node, const std::string& address, co
                          Conninfo conninfo) {
     using config::toml_readable;
     for (const auto* keyword : {"host", "hostaddr", "port", "user", "service", "passfile"}) conninfo.set(keyword, "");
+    conninfo.set("passfile", server.passfile);
     const auto network = Conninfo{}.set("host", address).set("port", server.port).set("user", "pgcm").merge(conninfo);
     return fmt::format("[[node]]\nname = {}\nconninfo = {}\nlocal_conninfo = {}\n", toml_readable(node),
                        toml_readable(network.str()), toml_readable(Conninfo{}.set("host", server.socket_dir).str()));
+}
+
+Result<void> check_instance_passfile(const HostServer& server, const config::Config& config) {
+    if (server.passfile.empty()) return {};
+    for (const auto& node : config.nodes)
+        if (node.conninfo.get("passfile") != server.passfile)
+            return fail(ErrorCode::refused,
+                        fmt::format("the conninfo of node {} does not name the password file of this instance, {}",
+                                    node.name.str(), server.passfile),
+                        "move the cluster's passwords into that file, and name it with passfile= in each conninfo");
+    return {};
 }
 
 std::set<std::string> hosts_of(const config::Config& config) {
@@ -185,13 +200,16 @@ void HostSteps::start_agent(bool reload) {
     }
     step("boot", "let the agent start the server at boot", [&]() -> StepResult {
         if (!server_.is_debian_cluster()) return "disable any other service that starts it";
-        return server::with_detail(adapt_debian_units(server_),
-                                   "restart it with `pgcm restart NODE`, not with systemctl or pg_ctlcluster");
+        return server::with_detail(
+            adapt_debian_units(server_, request_.instance),
+            config::hint_for_instance("restart it with `pgcm restart NODE`, not with systemctl or pg_ctlcluster",
+                                      request_.instance, {"restart"}));
     });
-    step("agent", "enable and start the service pgcm-watch", [&] {
-        auto done = reload ? systemctl({"try-reload-or-restart", "pgcm-watch"}) : Result<void>{};
-        if (done) done = systemctl({"enable", "--now", "pgcm-watch"});
-        return server::with_detail(done, "its log: journalctl -u pgcm-watch");
+    const auto unit = watch_unit(request_.instance);
+    step("agent", "enable and start the service " + unit, [&] {
+        auto done = reload ? systemctl({"try-reload-or-restart", unit}) : Result<void>{};
+        if (done) done = systemctl({"enable", "--now", unit});
+        return server::with_detail(done, "its log: journalctl -u " + unit);
     });
 }
 

@@ -55,6 +55,8 @@ std::string for_this_host(std::string toml, const std::string& node, const HostS
 // The section [[node]] for this server. `conninfo` supplies further options, such as sslmode.
 std::string node_section(const std::string& node, const std::string& address, const HostServer& server,
                          postgres::Conninfo conninfo);
+// Error: refused, when the nodes of an instance would read their passwords from another file than the one written here.
+Result<void> check_instance_passfile(const HostServer& server, const config::Config& config);
 // The host names and addresses of all nodes.
 std::set<std::string> hosts_of(const config::Config& config);
 

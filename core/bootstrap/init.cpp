@@ -6,8 +6,10 @@
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/invitation.hpp"
+#include "bootstrap/other_clusters.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
+#include "config/instance.hpp"
 #include "config/load.hpp"
 #include "config/upgraded_paths.hpp"
 #include "config/values.hpp"
@@ -52,11 +54,12 @@ class Init {
         if (ready) ready = load_existing_configuration();
         if (ready) ready = locate_server();
         if (ready) ready = choose_address();
+        if (ready) ready = choose_ports();
         if (ready) ready = server_.runs ? check_server() : plan_configuration();
         if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
         if (!ready) return fail(ready.error());
 
-        if (!request_.dry_run) enter_server_scope();
+        if (!request_.dry_run) enter_server_scope(request_.instance);
         steps_.emplace(request_, "init", server_, config_);
         run_steps();
         auto done = steps_->finish();
@@ -124,6 +127,9 @@ class Init {
         if (!config->local)
             return fail(ErrorCode::usage, request_.config_file + " exists, and has no node for this host",
                         "set cluster.local in that file, or move it away");
+        if (const auto instance = config::instance_of(*config); !instance.empty() && instance != request_.instance)
+            return fail(ErrorCode::usage, request_.config_file + " belongs to instance " + instance,
+                        "use --instance " + instance);
         config_ = std::move(*config);
         toml_ = file->text;
         if (config::has_upgraded_paths(config_))
@@ -134,9 +140,12 @@ class Init {
 
     Result<void> locate_server() {
         auto found = find_server(request_.data_dir.empty() ? config_.server.data_dir : request_.data_dir,
-                                 config_.server.bin_dir);
+                                 config_.server.bin_dir, others_.server_search());
         if (!found) return fail(found.error());
         server_ = std::move(*found);
+        if (!request_.instance.empty()) server_.passfile = instance_passfile(server_, request_.instance);
+        if (auto free = others_.check_server_is_free(server_); !free) return free;
+        if (auto named = check_instance_passfile(server_, config_); !named) return named;
         if (keeps_configuration_ && real_place(server_.data_dir) != real_place(config_.server.data_dir))
             return fail(ErrorCode::usage, request_.config_file + " belongs to the server in " + config_.server.data_dir,
                         "move that file away, or specify another one with --config FILE");
@@ -155,6 +164,14 @@ class Init {
             if (check()) return {};
         }
         return first_host_address().map([&](const std::string& first) { address_ = first; });
+    }
+
+    Result<void> choose_ports() {
+        if (keeps_configuration_ && request_.http_port != 0)
+            return fail(ErrorCode::usage, "--http-port cannot change an existing cluster",
+                        "omit it, and edit serve.listen in " + request_.config_file);
+        if (keeps_configuration_ || (request_.instance.empty() && request_.http_port == 0)) return {};
+        return others_.choose_http_port(request_.http_port, address_).map([&](int port) { http_port_ = port; });
     }
 
     // Changes nothing.
@@ -207,7 +224,7 @@ class Init {
         using config::toml_readable;
         const bool has_standbys = !state_.standbys.empty();
         const auto tls = Conninfo{}.set("sslmode", state_.has_tls ? "require" : "");
-        auto replication = Conninfo{}.set("user", "replicator");
+        auto replication = Conninfo{}.set("user", "replicator").set("passfile", server_.passfile);
         // Existing standbys may have a stricter sslmode in their primary_conninfo, which this would override.
         if (!has_standbys) replication.merge(tls);
 
@@ -227,7 +244,10 @@ class Init {
         if (server_.is_debian_cluster())
             text += fmt::format("config_file = {}\n", toml_readable(server_.config_dir() + "/postgresql.conf"));
         text += fmt::format("replication_conninfo = {}\n\n[serve]\nlisten = {}\n", toml_readable(replication.str()),
-                            http_listen_value(address_));
+                            http_listen_value(address_, http_port_.value_or(default_http_port)));
+        if (http_port_) text += fmt::format("\n[lease]\nport = {}\n", *http_port_ + 1);
+        if (!request_.instance.empty())
+            text += fmt::format("\n[state]\ndir = {}\n", toml_readable(config::instance_state_dir(request_.instance)));
         // Preserve the synchronous replication settings of an adopted cluster.
         if (has_standbys) text += "\n# \"off\" leaves synchronous_standby_names as it is.\n[sync]\nmode = \"off\"\n";
         return text;
@@ -240,6 +260,9 @@ class Init {
             text = fmt::format("Cluster \"{}\" keeps its data and configuration, and gets a new invitation.",
                                config_.cluster);
         if (!server_.exists) text += "\nIt does not exist yet, and will be created.";
+        if (http_port_)
+            text += fmt::format("\nIts agents will use the ports {} (HTTP) and {} on every host.", *http_port_,
+                                *http_port_ + 1);
         if (!state_.standbys.empty())
             text += fmt::format(
                 "\nIts standbys are {}. Run the printed join command on each of them; they keep their data.",
@@ -313,7 +336,8 @@ class Init {
                                     server_.version,
                                     state_.system_identifier,
                                     *admin_key,
-                                    config::has_upgraded_paths(config_)};
+                                    config::has_upgraded_paths(config_),
+                                    request_.instance};
         auto admitted =
             change_admission(fmt::format("ALTER ROLE {} LOGIN PASSWORD {} VALID UNTIL {};\n"
                                          "DELETE FROM pgcm.invitation; INSERT INTO pgcm.invitation VALUES ({}, {});",
@@ -324,13 +348,16 @@ class Init {
         const bool is_v6 = address_.find(':') != std::string::npos;
         join_line_ = fmt::format("echo {} | {}pgcm join {}:{}", code, is_superuser() ? "sudo " : "",
                                  is_v6 ? "[" + address_ + "]" : address_, server_.port);
+        if (!request_.instance.empty()) join_line_ += " --instance " + request_.instance;
         return "";
     }
 
     const std::string cluster_;
     const SetUpRequest& request_;
     const Conninfo caller_login_ = clear_postgres_environment();
+    const OtherClusters others_{request_};
     HostServer server_;
+    std::optional<int> http_port_;  // empty: the default ports
     ServerState state_;
     std::string address_, toml_, join_line_;
     config::Config config_;  // what toml_ means

@@ -20,7 +20,8 @@ std::string seal(const Invitation& invitation, const std::string& code) {
                                      {"version", invitation.version},
                                      {"system", invitation.system},
                                      {"admin_key", invitation.admin_key},
-                                     {"is_upgraded", invitation.is_upgraded}}
+                                     {"is_upgraded", invitation.is_upgraded},
+                                     {"instance", invitation.instance}}
                           .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
     return agent::encrypt("seal", code, text);
 }
@@ -32,8 +33,10 @@ Result<Invitation> unseal(const std::string& sealed, const std::string& code) tr
     if (document.at("schema") != schema)
         return fail(ErrorCode::refused, "the invitation is from another version of pgcm",
                     "install the same version on all hosts");
-    return Invitation{document.at("toml"),   document.at("passwords"),        document.at("version"),
-                      document.at("system"), document.value("admin_key", ""), document.value("is_upgraded", false)};
+    return Invitation{
+        document.at("toml"),           document.at("passwords"),        document.at("version"),
+        document.at("system"),         document.value("admin_key", ""), document.value("is_upgraded", false),
+        document.value("instance", "")};
 } catch (const nlohmann::json::exception& error) {
     return fail(std::string{"could not parse the invitation: "} + error.what());
 }

@@ -16,6 +16,7 @@ struct Invitation {
     std::string system;                            // the identifier of the database system
     std::string admin_key{};                       // empty: from an earlier release
     bool is_upgraded = false;                      // `toml` has the server's paths, and the host's own file does not
+    std::string instance{};                        // empty: the default cluster of its hosts
 };
 
 // The role by which a new host logs in. Its password is made of the code, too.

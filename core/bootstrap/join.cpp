@@ -10,6 +10,7 @@
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/inviting_cluster.hpp"
+#include "bootstrap/other_clusters.hpp"
 #include "bootstrap/programs.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
@@ -57,15 +58,17 @@ class Join {
           address_(request.address.empty() ? cluster_.client_address : request.address) {}
 
     Result<SetUp> run() {
-        auto ready = check_name_and_address();
+        auto ready = check_instance();
+        if (ready) ready = check_name_and_address();
         if (ready) ready = locate_server();
         if (ready && server_.exists) ready = check_existing_server();
         if (ready) ready = check_required_files();
         if (ready) ready = plan_configuration();
+        if (ready && !request_.instance.empty()) ready = others_.check_ports_are_free(config_, address_);
         if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
         if (!ready) return fail(ready.error());
 
-        if (!request_.dry_run) enter_server_scope();
+        if (!request_.dry_run) enter_server_scope(request_.instance);
         steps_.emplace(request_, "join", server_, config_);
         prepare_host();
         become_member();
@@ -134,6 +137,16 @@ class Join {
         return name ? cluster_.config.find(*name) : nullptr;
     }
 
+    // The configuration file and the unit of another cluster of this host must not be replaced.
+    Result<void> check_instance() const {
+        const auto& invited = cluster_.invitation.instance;
+        if (invited == request_.instance) return {};
+        if (invited.empty())
+            return fail(ErrorCode::usage, "the invitation is for the default cluster of its hosts, not for an instance",
+                        "omit --instance");
+        return fail(ErrorCode::usage, "the invitation is for instance " + invited, "use --instance " + invited);
+    }
+
     Result<void> check_name_and_address() const {
         if (const auto name = NodeName::make(name_); !name) return fail(name.error());
         const bool on_loopback = cluster_.client_address.starts_with("127.") || cluster_.client_address == "::1";
@@ -152,12 +165,15 @@ class Join {
         const auto& theirs = cluster_.config.server;
         const auto installation = find_installation(cluster_.invitation.version, theirs.bin_dir);
         if (!installation) return fail(installation.error());
-        auto found =
-            find_server(request_.data_dir.empty() ? theirs.data_dir : request_.data_dir, installation->bin_dir);
+        auto found = find_server(request_.data_dir.empty() ? theirs.data_dir : request_.data_dir, installation->bin_dir,
+                                 others_.server_search());
         if (!found) return fail(found.error());
         server_ = std::move(*found);
         server_.version = installation->version;
         server_.bin_dir = installation->bin_dir;
+        if (!request_.instance.empty()) server_.passfile = instance_passfile(server_, request_.instance);
+        if (auto free = others_.check_server_is_free(server_); !free) return free;
+        if (auto named = check_instance_passfile(server_, cluster_.config); !named) return named;
 
         // /etc/postgresql/15/main/postgresql.conf
         const auto path = postgres::split(theirs.config_file, '/');
@@ -226,6 +242,13 @@ class Join {
             toml_ = config::with_value(toml_, "serve", "listen", fmt::format("[{}]", fmt::join(entries, ", ")));
     }
 
+    // The port of the primary's first network address, or the default.
+    int http_port() const {
+        for (const auto& entry : cluster_.config.serve.listen)
+            if (!entry.starts_with("unix:")) return std::atoi(entry.substr(entry.rfind(':') + 1).c_str());
+        return default_http_port;
+    }
+
     Result<void> plan_configuration() {
         toml_ = for_this_host(cluster_.toml, name_, server_);
         const auto set = [&](std::string_view section, std::string_view key, const std::string& value) {
@@ -237,7 +260,7 @@ class Join {
         }
         if (server_.bin_dir != cluster_.config.server.bin_dir) set("postgres", "bin_dir", server_.bin_dir);
         if (address_.starts_with("127."))
-            toml_ = config::with_value(toml_, "serve", "listen", http_listen_value(address_));
+            toml_ = config::with_value(toml_, "serve", "listen", http_listen_value(address_, http_port()));
         else
             adapt_http_addresses();
 
@@ -382,6 +405,7 @@ class Join {
     const Conninfo caller_login_;
     const SetUpRequest& request_;
     const std::string name_, address_;
+    const OtherClusters others_{request_};
     HostServer server_;
     std::string toml_;
     config::Config config_;  // what toml_ means

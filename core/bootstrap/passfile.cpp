@@ -64,7 +64,13 @@ std::string with_passwords(std::string text, const Passwords& passwords, const s
     return text;
 }
 
+std::string instance_passfile(const HostServer& server, const std::string& instance) {
+    const auto account = server.account();
+    return (account ? account->home : environment("HOME").value_or("")) + "/.pgpass-" + instance;
+}
+
 std::string passfile_of(const HostServer& server) {
+    if (!server.passfile.empty()) return server.passfile;
     if (const auto account = server.account()) return account->home + "/.pgpass";
     return environment("PGPASSFILE").value_or(environment("HOME").value_or("") + "/.pgpass");
 }

@@ -24,6 +24,8 @@ std::vector<PassfileEntry> parse_passfile(const std::string& text);
 std::string with_passwords(std::string text, const Passwords& passwords, const std::set<std::string>& hosts);
 
 std::string passfile_of(const HostServer& server);
+// All clusters have the same role names, so an instance has a password file of its own, beside the default one.
+std::string instance_passfile(const HostServer& server, const std::string& instance);
 // Empty when the file does not exist. Error: refused, when libpq would ignore it.
 Result<std::string> read_passfile(const HostServer& server);
 Result<void> store_passwords(const HostServer& server, const Passwords& passwords, const std::set<std::string>& hosts);

@@ -11,6 +11,8 @@ struct SetUpRequest {
     std::string address;      // under which the other hosts reach this one; empty: found
     std::string data_dir;     // of the server; empty: Debian's only one, or where the cluster's file says
     std::string name;         // of the node; empty: this host's name
+    std::string instance{};   // empty: the default cluster of this host
+    int http_port = 0;        // of a new cluster's agents, which also take the next port; 0: the default, or a free one
     bool adopt = false;       // only a server that runs
     bool restart = false;     // also while clients are connected
     bool dry_run = false;

@@ -33,8 +33,20 @@ class Units(unittest.TestCase):
             for name, part in re.findall(r"man:([\w.-]+)\((\d)\)", unit.read_text()):
                 self.assertTrue((told.ROOT / "man" / f"{name}.{part}").exists(), f"{unit.name}: {name}({part})")
 
+    def test_the_template_differs_only_by_its_instance(self):
+        def settings(name):
+            lines = told.read(f"packaging/systemd/{name}").splitlines()
+            return [line for line in lines if line and not line.startswith("#")]
+
+        template = settings("pgcm-watch@.service")
+        template.remove("Environment=PGCM_CONFIG=/etc/pgcm/%i.toml")
+        self.assertEqual([re.sub(r"(, instance | --instance | |@)%i$", "", line) for line in template],
+                         settings("pgcm-watch.service"))
+        self.assertEqual([line.split("=")[0] for line in template if "%i" in line],
+                         ["Description", "ExecStart", "ExecStopPost", "StateDirectory", "RuntimeDirectory"])
+
     def test_the_server_outlives_the_agent(self):
-        for name in ("pgcm-watch.service", "pgcm-check.service"):
+        for name in ("pgcm-watch.service", "pgcm-watch@.service", "pgcm-check.service"):
             self.assertIn("\nKillMode=process\n", told.read(f"packaging/systemd/{name}"))
 
 

@@ -14,11 +14,11 @@
 #include "os/files.hpp"
 #include "os/host.hpp"
 #include "os/process.hpp"
+#include "os/watch_unit.hpp"
 
 namespace pgcm {
 namespace {
 
-constexpr std::string_view scope_prefix = "pgcm-server-";
 constexpr auto systemd_timeout = 8s;
 
 // The path of a process in systemd's hierarchy of cgroup v1 or v2; empty when it is unknown.
@@ -32,20 +32,27 @@ std::string control_group(const std::filesystem::path& process) {
     return {};
 }
 
-bool is_server_scope(const std::string& group) {
-    return group.starts_with(fmt::format("/system.slice/{}", scope_prefix));
+// A random number and ".scope" follow it.
+std::string scope_prefix(const std::string& instance) {
+    return instance.empty() ? "pgcm-server-" : "pgcm-server-" + instance + "-";
+}
+
+bool is_server_scope(const std::string& group, const std::string& instance) {
+    const auto prefix = "/system.slice/" + scope_prefix(instance);
+    // A further dash belongs to the name of another instance.
+    return group.starts_with(prefix) && group.find('-', prefix.size()) == std::string::npos;
 }
 
 // A name, a D-Bus signature and the value, as busctl(1) takes them.
 using UnitProperty = std::vector<std::string>;
 
 // Asks systemd for a new scope that holds this process: StartTransientUnit in org.freedesktop.systemd1(5).
-bool start_scope(std::vector<UnitProperty> properties) {
+bool start_scope(const std::string& instance, std::vector<UnitProperty> properties) {
     properties.push_back({"PIDs", "au", "1", std::to_string(::getpid())});
     properties.push_back({"Description", "s", "PostgreSQL server started by pgcm"});
     properties.push_back({"TasksMax", "t", std::to_string(UINT64_MAX)});
     // Units stop in reverse order: first pgcm-watch.service, which stops the server, then the scope, then the network.
-    properties.push_back({"Before", "as", "1", "pgcm-watch.service"});
+    properties.push_back({"Before", "as", "1", watch_unit(instance) + ".service"});
     properties.push_back({"After", "as", "1", "network.target"});
 
     Invocation call;
@@ -55,7 +62,7 @@ bool start_scope(std::vector<UnitProperty> properties) {
     };
     add({"busctl", "call", "org.freedesktop.systemd1", "/org/freedesktop/systemd1"});
     add({"org.freedesktop.systemd1.Manager", "StartTransientUnit", "ssa(sv)a(sa(sv))"});
-    add({fmt::format("{}{:08x}.scope", scope_prefix, std::random_device{}()), "fail"});
+    add({fmt::format("{}{:08x}.scope", scope_prefix(instance), std::random_device{}()), "fail"});
     add({std::to_string(properties.size())});
     for (const auto& property : properties) add(property);
     add({"0"});  // auxiliary units
@@ -78,7 +85,7 @@ Result<bool> host_is_shutting_down() {
     return outcome->output == "stopping\n";
 }
 
-std::vector<ServedDirectory> servers_of_service() {
+std::vector<ServedDirectory> servers_of_service(const std::string& instance) {
     const auto own_group = control_group("/proc/self");
     if (own_group.empty()) return {};
 
@@ -88,7 +95,7 @@ std::vector<ServedDirectory> servers_of_service() {
         const int pid = std::atoi(process.path().filename().c_str());
         if (pid <= 0) continue;
         const auto group = control_group(process.path());
-        if (group != own_group && !is_server_scope(group)) continue;
+        if (group != own_group && !is_server_scope(group, instance)) continue;
         if (std::ranges::any_of(servers, [pid](const auto& known) { return is_server_process(pid, known); })) continue;
 
         // The link leads to the right directory even when the server has its own mount namespace.
@@ -100,18 +107,19 @@ std::vector<ServedDirectory> servers_of_service() {
     return servers;
 }
 
-void enter_server_scope() {
+void enter_server_scope(const std::string& instance) {
     const auto first_process = read_file("/proc/1/comm");
     const bool under_systemd = first_process && *first_process == "systemd\n";
     if (!is_superuser() || !under_systemd) return;
 
     // Older versions of systemd reject OOMPolicy for a scope; they do not stop it after an OOM kill either.
-    if (!start_scope({{"OOMPolicy", "s", "continue"}}) && !start_scope({})) return;
+    if (!start_scope(instance, {{"OOMPolicy", "s", "continue"}}) && !start_scope(instance, {})) return;
 
     // systemd moves the process after it has answered.
     const SystemClock clock;
     const auto deadline = clock.now() + systemd_timeout;
-    while (!is_server_scope(control_group("/proc/self")) && clock.now() < deadline) std::this_thread::sleep_for(5ms);
+    while (!is_server_scope(control_group("/proc/self"), instance) && clock.now() < deadline)
+        std::this_thread::sleep_for(5ms);
 }
 
 }  // namespace pgcm

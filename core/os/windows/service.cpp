@@ -179,10 +179,10 @@ Result<bool> host_is_shutting_down() {
     return shutdown_announced.load();
 }
 // Windows has no units or scopes: the service finds its server through the configuration.
-std::vector<ServedDirectory> servers_of_service() {
+std::vector<ServedDirectory> servers_of_service(const std::string& /*instance*/) {
     return {};
 }
-void enter_server_scope() {}
+void enter_server_scope(const std::string& /*instance*/) {}
 
 // --- os/service_manager.hpp
 

@@ -1,0 +1,78 @@
+#include "config/instance.hpp"
+
+#include <fmt/format.h>
+
+#include "os/files.hpp"
+#include "os/watch_unit.hpp"
+
+namespace pgcm::config {
+namespace {
+
+constexpr std::size_t longest_instance_name = 40;
+constexpr std::string_view instance_name_characters =
+    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
+
+// $PGCM_CONFIG names the file of one cluster, and says nothing about the others.
+Environment without_config_variable(const Environment& variables) {
+    return [variables](const char* name) {
+        return std::string_view{name} == "PGCM_CONFIG" ? std::nullopt : variables(name);
+    };
+}
+
+}  // namespace
+
+Result<void> check_instance_name(const std::string& instance) {
+    if (instance == "pgcm")
+        return fail(ErrorCode::usage, "invalid instance name \"pgcm\": pgcm.toml belongs to the default cluster",
+                    "omit --instance, or choose another name");
+    if (instance.empty() || instance.size() > longest_instance_name || instance.starts_with('-') ||
+        instance.find_first_not_of(instance_name_characters) != std::string::npos)
+        return fail(ErrorCode::usage, fmt::format("invalid instance name {:?}", instance),
+                    fmt::format("use up to {} letters, digits, _ and -, and no - at the start", longest_instance_name));
+    return {};
+}
+
+Result<std::string> find_instance_file(const std::string& instance, const Environment& variables,
+                                       const std::string& system_folder) {
+    const auto system_file = system_folder + "/" + instance + ".toml";
+    for (const auto& path : {instance_file_to_write(instance, variables), system_file})
+        if (pgcm::exists(path).value_or(true)) return path;
+    return fail(ErrorCode::usage, fmt::format("this host has no instance {}: {} does not exist", instance, system_file),
+                "list the instances with: pgcm --config " + system_folder + " status");
+}
+
+std::string instance_file_to_write(const std::string& instance, const Environment& variables) {
+    return parent_of(file_to_write(std::nullopt, without_config_variable(variables))) + "/" + instance + ".toml";
+}
+
+std::string instance_state_dir(const std::string& instance) {
+    return state_folder() + "@" + instance;
+}
+
+std::string instance_of(const Config& config) {
+    const auto prefix = instance_state_dir("");
+    const auto name = config.state_dir.starts_with(prefix) ? config.state_dir.substr(prefix.size()) : "";
+    return check_instance_name(name) ? name : "";
+}
+
+std::string hint_for_instance(const std::string& hint, const std::string& instance,
+                              const std::set<std::string>& commands) {
+    if (instance.empty()) return hint;
+
+    const auto word_end = [&](std::size_t start) { return std::min(hint.find_first_of(" `,;:", start), hint.size()); };
+    std::string adapted;
+    for (std::size_t start = 0; start < hint.size();) {
+        const auto end = word_end(start);
+        const auto word = hint.substr(start, end - start);
+        const auto separator = hint.substr(end, 1);
+        start = end + 1;
+
+        adapted += word == watch_unit("") ? watch_unit(instance) : word;
+        if (word == "pgcm" && separator == " " && commands.contains(hint.substr(start, word_end(start) - start)))
+            adapted += " -I " + instance;
+        adapted += separator;
+    }
+    return adapted;
+}
+
+}  // namespace pgcm::config
