@@ -2,6 +2,7 @@
 // witness gets a vote.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
+#include <boost/asio/experimental/awaitable_operators.hpp>
 
 #include "agent/agent.hpp"
 #include "config/transition.hpp"
@@ -11,9 +12,15 @@
 namespace pgcm::agent {
 namespace {
 
-// It has its own copy of the configuration, because the agent may end first.
+// It ends when the command stops waiting for it, so that it delays no reload.
 asio::awaitable<void> test_etcd_login(config::Config config, Log& log) {
-    const auto recorded = co_await etcd::record_login(config);
+    using namespace asio::experimental::awaitable_operators;
+    const auto limit = 2 * (config.policy.scan_period + config.policy.probe_timeout);
+    config.command_timeout = limit * 3 / 4;
+    asio::steady_timer deadline(co_await asio::this_coro::executor, limit);
+    const auto first = co_await (etcd::record_login(config) || deadline.async_wait(asio::use_awaitable));
+
+    const auto recorded = first.index() == 0 ? std::get<0>(first) : fail("could not use etcd: it answers too slowly");
     if (!recorded) log.say(Level::error, "members", recorded.error().what, {{"hint", recorded.error().hint}});
 }
 
@@ -28,7 +35,6 @@ void Agent::check_for_proposed_witness() {
             post([this, endpoints] {
                 auto proposal = config_;
                 proposal.lease.etcd.endpoints = endpoints;
-                proposal.command_timeout = config_.policy.probe_timeout;
                 if (!stopping_) asio::co_spawn(io_, test_etcd_login(std::move(proposal), around_.log), asio::detached);
             });
 

@@ -49,8 +49,12 @@ VoterSessions::VoterSessions(asio::any_io_executor executor, const config::Confi
 }
 
 void VoterSessions::start() {
+    // A question that stop() cancels may end with an exception.
+    const auto ended = [this](const std::exception_ptr& bug) {
+        if (!stopping_) tell_of(bug);
+    };
     for (std::size_t i = 0; i < connections_.size(); ++i)
-        asio::co_spawn(executor_, serve(i), asio::bind_cancellation_slot(connections_[i]->cancel.slot(), tell_of));
+        asio::co_spawn(executor_, serve(i), asio::bind_cancellation_slot(connections_[i]->cancel.slot(), ended));
 }
 
 void VoterSessions::ask(std::size_t voter, const failover::VoterQuestion& ask) {

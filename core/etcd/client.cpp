@@ -15,12 +15,13 @@ namespace {
 
 constexpr int invalid_argument = 3, unauthenticated = 16;  // gRPC status codes
 constexpr milliseconds longest_hedging_delay = 250ms;
-// Each attempt costs etcd a bcrypt hash, and other clusters share it.
-constexpr milliseconds between_denied_logins = 3s;
+constexpr milliseconds login_poll_period = 10ms;
 
 // There is no token, it has expired, its member was restarted, or users or roles have changed.
-bool needs_login(const Failure& failure) {
+bool needs_login(const Failure& failure, bool had_token) {
     const auto mentions = [&](std::string_view text) { return failure.message.find(text) != std::string::npos; };
+    // A gateway that requires client certificates takes a request without a token for one of a user without roles.
+    if (!had_token && mentions("permission denied")) return true;
     return failure.code == unauthenticated || mentions("invalid auth token") || mentions("user name is empty") ||
            mentions("revision of auth store is old");
 }
@@ -39,10 +40,15 @@ struct Client::Read {
     std::map<std::size_t, Failure> failures{};  // by member
 };
 
-Client::Client(const config::Etcd& settings, postgres::Resolver& resolver, const Clock& clock)
-    : clock_(clock), auth_file_(settings.auth_file) {
+Client::Client(const config::Etcd& settings, postgres::Resolver& resolver, const Clock& clock, std::string_view only)
+    : clock_(clock), auth_file_(settings.auth_file), login_(SharedLogin::of(settings)) {
     for (const auto& url : settings.endpoints)
-        members_.push_back(std::make_unique<Connection>(url, settings, resolver, clock));
+        if (only.empty() || url == only)
+            members_.push_back(std::make_unique<Connection>(url, settings, resolver, clock));
+}
+
+Client::~Client() {
+    for (const auto& member : members_) login_.abandon(*member);
 }
 
 asio::awaitable<Answer<Response>> Client::read(Request request, BootTime deadline) {
@@ -101,42 +107,63 @@ asio::awaitable<Answer<Response>> Client::write(Request request, BootTime deadli
 
 // etcd rejects any token while its authentication is off, so a login happens only on demand.
 asio::awaitable<Answer<Response>> Client::call(Connection& member, const Request& request, BootTime deadline) {
-    const auto used = token_;
-    auto response = co_await member.post(request, used, deadline);
-    if (response || !needs_login(response.error())) co_return response;
-
-    if (token_ == used) {
-        const auto logged_in = co_await log_in(member, deadline);
-        if (!logged_in) co_return tl::unexpected(logged_in.error());
+    if (member.awaits_response()) {
+        const auto resumed = co_await log_in(member, deadline);
+        if (!resumed) co_return tl::unexpected(resumed.error());
     }
-    co_return co_await member.post(request, token_, deadline);
+
+    auto token = login_.token();
+    auto response = co_await member.post(request, token, deadline);
+    if (response || !needs_login(response.error(), !token.empty())) co_return response;
+
+    const auto replaced = co_await replace_token(member, token, deadline);
+    if (!replaced) co_return tl::unexpected(replaced.error());
+    token = login_.token();
+    co_return co_await member.post(request, token, deadline);
+}
+
+// By a login of its own, or by that of another client.
+asio::awaitable<Answer<void>> Client::replace_token(Connection& member, std::string rejected, BootTime deadline) {
+    asio::steady_timer pause(co_await asio::this_coro::executor);
+    while (login_.token() == rejected) {
+        if (const auto denial = login_.denial(clock_.now())) co_return tl::unexpected(*denial);
+        if (login_.begin(member, clock_.now())) co_return co_await log_in(member, deadline);
+        if (clock_.now() >= deadline) co_return tl::unexpected(Failure{Reach::stalled, "no login in time"});
+
+        pause.expires_after(login_poll_period);
+        co_await pause.async_wait(asio::use_awaitable);
+    }
+    co_return Answer<void>{};
 }
 
 asio::awaitable<Answer<void>> Client::log_in(Connection& member, BootTime deadline) {
-    token_.clear();
-    if (auth_file_.empty())
-        co_return tl::unexpected(
-            Failure{Reach::rejecting, "it requires a user name and a password: set lease.auth_file"});
-    if (denial_ && clock_.now() - denied_at_ < between_denied_logins) co_return tl::unexpected(*denial_);
+    Result<Credentials> credentials = fail("it requires a user name and a password: set lease.auth_file");
+    if (!auth_file_.empty()) credentials = read_credentials(auth_file_);
+    if (!credentials) {
+        login_.succeed(member, "");  // the token may be from a time when etcd's authentication was on
+        co_return tl::unexpected(Failure{Reach::rejecting, credentials.error().what});
+    }
 
-    const auto credentials = read_credentials(auth_file_);
-    if (!credentials) co_return tl::unexpected(Failure{Reach::rejecting, credentials.error().what});
-
-    const Request request{"auth/authenticate", {{"name", credentials->user}, {"password", credentials->password}}};
+    const Request request{
+        "auth/authenticate", {{"name", credentials->user}, {"password", credentials->password}}, true};
     const std::string no_token;
     auto response = co_await member.post(request, no_token, deadline);
     if (response) {
         const auto& token = response->body["token"];
-        if (token.is_string()) token_ = token;
+        login_.succeed(member, token.is_string() ? token.get<std::string>() : "");
         co_return Answer<void>{};
     }
 
     auto& failure = response.error();
-    if (failure.message.find("authentication is not enabled") != std::string::npos) co_return Answer<void>{};
+    if (failure.message.find("authentication is not enabled") != std::string::npos) {
+        login_.succeed(member, "");
+        co_return Answer<void>{};
+    }
     if (failure.code == invalid_argument) {
         failure.message += "; check " + auth_file_;
-        denial_ = failure;
-        denied_at_ = clock_.now();
+        login_.deny(member, failure, clock_.now());
+    } else if (!member.awaits_response()) {
+        login_.abandon(member);
     }
     co_return tl::unexpected(failure);
 }

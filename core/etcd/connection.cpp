@@ -41,6 +41,7 @@ using HttpResponse = http::response<http::string_body>;
 
 // A renewed certificate is used without a reload, but not read again for each attempt during an outage.
 constexpr milliseconds certificates_last = 5s;
+constexpr milliseconds longest_resumption = 20s;
 constexpr std::uint64_t max_response_bytes = 1U << 20U;
 
 tl::unexpected<Failure> failure(Reach reach, std::string message, int code = 0) {
@@ -88,11 +89,15 @@ HttpRequest http_request(const config::EtcdEndpoint& endpoint, const Request& re
 }
 
 template <class Socket>
-asio::awaitable<error_code> exchange(Socket& socket, const HttpRequest& request, HttpResponse& response) {
+asio::awaitable<error_code> write_to(Socket& socket, const HttpRequest& request) {
     error_code error;
     co_await http::async_write(socket, request, asio::redirect_error(asio::use_awaitable, error));
-    if (error) co_return error;
+    co_return error;
+}
 
+template <class Socket>
+asio::awaitable<error_code> read_from(Socket& socket, HttpResponse& response) {
+    error_code error;
     boost::beast::flat_buffer buffer;
     http::response_parser<http::string_body> parser;
     parser.body_limit(max_response_bytes);
@@ -180,6 +185,10 @@ asio::awaitable<Answer<Response>> Connection::send(const Request& request, const
                                                    BootTime deadline) {
     const auto executor = co_await asio::this_coro::executor;
     const auto message = http_request(endpoint_, request, token);
+    if (awaits_since_ && !(request.is_resumable && awaits_response())) {
+        awaits_since_.reset();
+        idle_.reset();
+    }
     for (;;) {
         auto stream = std::move(idle_);
         const bool is_reused = stream != nullptr;
@@ -190,12 +199,19 @@ asio::awaitable<Answer<Response>> Connection::send(const Request& request, const
         }
 
         progress_ = Reach::stalled;
-        HttpResponse response;
         error_code error;
-        if (stream->tls)
-            error = co_await exchange(*stream->tls, message, response);
-        else
-            error = co_await exchange(stream->socket, message, response);
+        if (!awaits_since_) {
+            auto write = stream->tls ? write_to(*stream->tls, message) : write_to(stream->socket, message);
+            error = co_await std::move(write);
+        }
+        if (!error && request.is_resumable) co_await await_response(stream);
+        if (!stream) co_return failure(Reach::stalled, "no answer in time");
+
+        HttpResponse response;
+        if (!error) {
+            auto read = stream->tls ? read_from(*stream->tls, response) : read_from(stream->socket, response);
+            error = co_await std::move(read);
+        }
 
         // The member may have closed an idle connection. Each request can be repeated without harm.
         if (error && is_reused && error != asio::error::operation_aborted) continue;
@@ -204,6 +220,22 @@ asio::awaitable<Answer<Response>> Connection::send(const Request& request, const
         if (response.keep_alive()) idle_ = std::move(stream);
         co_return read_response(response);
     }
+}
+
+// A cancellation leaves the stream in idle_.
+asio::awaitable<void> Connection::await_response(std::unique_ptr<Stream>& stream) {
+    awaits_since_ = awaits_since_.value_or(clock_.now());
+    idle_ = std::move(stream);
+    error_code error;
+    co_await idle_->socket.async_wait(tcp::socket::wait_read, asio::redirect_error(asio::use_awaitable, error));
+    if (error == asio::error::operation_aborted) co_return;
+
+    awaits_since_.reset();
+    stream = std::move(idle_);
+}
+
+bool Connection::awaits_response() const {
+    return awaits_since_ && clock_.now() - *awaits_since_ < longest_resumption;
 }
 
 asio::awaitable<Answer<void>> Connection::connect(Stream& stream, BootTime deadline) {

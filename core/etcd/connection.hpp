@@ -22,6 +22,9 @@ using Answer = tl::expected<T, Failure>;
 struct Request {
     std::string path;  // below /v3/
     nlohmann::json body;
+    // If no response has begun at the deadline, the next post() of such a request goes on waiting instead of sending
+    // it.
+    bool is_resumable = false;
 };
 
 struct Response {
@@ -38,6 +41,7 @@ class Connection {
     // One request at a time. After a timeout the request may still be carried out.
     asio::awaitable<Answer<Response>> post(const Request& request, const std::string& token, BootTime deadline);
 
+    bool awaits_response() const;  // to a resumable request
     const std::string& url() const { return url_; }
     const config::EtcdEndpoint& endpoint() const { return endpoint_; }
 
@@ -48,13 +52,15 @@ class Connection {
     asio::awaitable<Answer<Response>> send(const Request& request, const std::string& token, BootTime deadline);
     asio::awaitable<Answer<void>> connect(Stream& stream, BootTime deadline);
     asio::awaitable<Answer<void>> start_tls(Stream& stream);
+    asio::awaitable<void> await_response(std::unique_ptr<Stream>& stream);
 
     const std::string url_;
     const config::EtcdEndpoint endpoint_;
     const config::Etcd settings_;
     postgres::Resolver& resolver_;
     const Clock& clock_;
-    std::unique_ptr<Stream> idle_;  // between two requests
+    std::unique_ptr<Stream> idle_;          // between two requests
+    std::optional<BootTime> awaits_since_;  // a resumable request was sent on it
     std::unique_ptr<TlsContext> tls_;
     Reach progress_ = Reach::unknown;  // of the running request, for its timeout
 };

@@ -14,9 +14,8 @@ namespace {
 constexpr milliseconds timeout = 5s;
 
 struct Session {
-    explicit Session(const config::Config& config) : Session(config, config.lease.etcd) {}
-    Session(const config::Config& config, const config::Etcd& settings)
-        : store(settings, config.cluster, resolver, clock),
+    explicit Session(const config::Config& config, std::string_view only = {})
+        : store(config.lease.etcd, config.cluster, resolver, clock, only),
           deadline(clock.now() + std::min(config.command_timeout, timeout)) {}
 
     SystemClock clock;
@@ -61,24 +60,31 @@ Result<void> check_credentials(const config::Etcd& settings) {
     return read_credentials(settings.auth_file).map([](const Credentials&) {});
 }
 
+asio::awaitable<Result<std::string>> check_access(const config::Config& config, std::string only) {
+    if (const auto checked = check_credentials(config.lease.etcd); !checked) co_return fail(checked.error());
+
+    Session session(config, only);
+    const auto snapshot = co_await read_snapshot(config, session);
+    if (!snapshot) co_return fail(snapshot.error());
+
+    // etcd checks the permissions for a whole transaction, even if its condition is false.
+    Update never{owner_key, std::numeric_limits<std::int64_t>::max(), ""};
+    const auto permitted = co_await session.store.update(std::move(never), session.deadline);
+    if (!permitted) co_return unusable(config, permitted.error());
+    co_return snapshot->cluster_id;
+}
+
 }  // namespace
 
 asio::awaitable<Result<std::string>> check_any_endpoint(const config::Config& config) {
-    if (const auto checked = check_credentials(config.lease.etcd); !checked) co_return fail(checked.error());
-
-    Session session(config);
-    const auto snapshot = co_await read_snapshot(config, session);
-    if (!snapshot) co_return fail(snapshot.error());
-    co_return snapshot->cluster_id;
+    return check_access(config, "");
 }
 
 asio::awaitable<Result<std::string>> check_each_endpoint(const config::Config& config) {
     const auto& endpoints = config.lease.etcd.endpoints;
-    auto one = config;
     std::string cluster_id;
     for (const auto& url : endpoints) {
-        one.lease.etcd.endpoints = {url};
-        auto id = co_await check_any_endpoint(one);
+        auto id = co_await check_access(config, url);
         if (!id) co_return id;
 
         // Each would give its vote to another node.

@@ -10,7 +10,7 @@ namespace asio = boost::asio;
 
 // --- these change nothing
 
-// Returns etcd's cluster ID. Error: no endpoint answers.
+// Returns etcd's cluster ID. Error: no endpoint answers, or the keys of the cluster cannot be written.
 asio::awaitable<Result<std::string>> check_any_endpoint(const config::Config& config);
 // The same. Error: an endpoint does not answer, or two belong to different etcd clusters.
 asio::awaitable<Result<std::string>> check_each_endpoint(const config::Config& config);

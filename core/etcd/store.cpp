@@ -88,8 +88,9 @@ std::string entry_text(const failover::EtcdEntry& entry) {
     return value.dump();
 }
 
-Store::Store(const config::Etcd& settings, std::string_view cluster, postgres::Resolver& resolver, const Clock& clock)
-    : prefix_(key_prefix(cluster)), client_(settings, resolver, clock) {}
+Store::Store(const config::Etcd& settings, std::string_view cluster, postgres::Resolver& resolver, const Clock& clock,
+             std::string_view only)
+    : prefix_(key_prefix(cluster)), client_(settings, resolver, clock, only) {}
 
 json Store::range() const {
     auto end = prefix_;

@@ -50,8 +50,9 @@ struct Updated {
 // One call at a time. Updates and leases go to the member that answered the last read.
 class Store {
   public:
-    // The resolver and the clock outlive it.
-    Store(const config::Etcd& settings, std::string_view cluster, postgres::Resolver& resolver, const Clock& clock);
+    // The resolver and the clock outlive it. `only`: the URL of the one endpoint to use.
+    Store(const config::Etcd& settings, std::string_view cluster, postgres::Resolver& resolver, const Clock& clock,
+          std::string_view only = {});
 
     // Linearizable: a member that is cut off from etcd's majority does not answer.
     asio::awaitable<Answer<Snapshot>> read(BootTime deadline);

@@ -288,7 +288,7 @@ class Assessment {
         for (const auto& node : view_.nodes) stranger(node);
         for (const auto& witness : view_.witnesses) {
             stranger(witness);
-            if (witness.reach != Reach::accepting)
+            if (witness.reach != Reach::accepting && witness.reach != Reach::unknown)
                 raise(AlertCode::witness_unreachable, Severity::warning, witness.node, facts_of_silence(witness));
         }
     }

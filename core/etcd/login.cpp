@@ -1,0 +1,62 @@
+#include "etcd/login.hpp"
+
+namespace pgcm::etcd {
+namespace {
+
+constexpr milliseconds between_denied_logins = 3s;
+// Then its member may be frozen, and another one is tried too.
+constexpr milliseconds longest_exclusive_login = 2s;
+
+}  // namespace
+
+SharedLogin& SharedLogin::of(const config::Etcd& settings) {
+    static std::mutex mutex;
+    static std::map<std::pair<std::string, std::vector<std::string>>, SharedLogin> logins;
+    const std::lock_guard lock(mutex);
+    return logins[{settings.auth_file, settings.endpoints}];
+}
+
+std::string SharedLogin::token() const {
+    const std::lock_guard lock(mutex_);
+    return token_;
+}
+
+std::optional<Failure> SharedLogin::denial(BootTime now) const {
+    const std::lock_guard lock(mutex_);
+    return now - denied_at_ < between_denied_logins ? denial_ : std::nullopt;
+}
+
+bool SharedLogin::begin(const Connection& member, BootTime now) {
+    const std::lock_guard lock(mutex_);
+    if (in_progress_ == &member) return true;
+    if (in_progress_ != nullptr && now - begun_at_ < longest_exclusive_login) return false;
+
+    in_progress_ = &member;
+    begun_at_ = now;
+    return true;
+}
+
+void SharedLogin::succeed(const Connection& member, std::string token) {
+    {
+        const std::lock_guard lock(mutex_);
+        token_ = std::move(token);
+        denial_.reset();
+    }
+    abandon(member);
+}
+
+void SharedLogin::deny(const Connection& member, Failure failure, BootTime now) {
+    {
+        const std::lock_guard lock(mutex_);
+        denial_ = std::move(failure);
+        denied_at_ = now;
+    }
+    abandon(member);
+}
+
+void SharedLogin::abandon(const Connection& member) {
+    const std::lock_guard lock(mutex_);
+    if (in_progress_ == &member) in_progress_ = nullptr;
+}
+
+}  // namespace pgcm::etcd

@@ -1,0 +1,36 @@
+#pragma once
+// The token of one user of one etcd, shared by all clients of this process. A login costs etcd a bcrypt hash. After a
+// restart of etcd, one for each client and attempt of a whole fleet would keep all of them from ever getting a token.
+#include <memory>
+#include <mutex>
+
+#include "etcd/connection.hpp"
+
+namespace pgcm::etcd {
+
+class SharedLogin {
+  public:
+    // It outlives its clients, so a reload of the agent needs no login.
+    static SharedLogin& of(const config::Etcd& settings);
+
+    std::string token() const;
+    // The failure of the last login, if etcd has denied it a moment ago.
+    std::optional<Failure> denial(BootTime now) const;
+
+    // Whether `member` may send or continue a login: no other connection has begun one lately.
+    bool begin(const Connection& member, BootTime now);
+    // These end the login of `member`. An empty token: etcd's authentication is off.
+    void succeed(const Connection& member, std::string token);
+    void deny(const Connection& member, Failure failure, BootTime now);
+    void abandon(const Connection& member);
+
+  private:
+    mutable std::mutex mutex_;
+    std::string token_;
+    const Connection* in_progress_ = nullptr;
+    BootTime begun_at_;
+    std::optional<Failure> denial_;
+    BootTime denied_at_;
+};
+
+}  // namespace pgcm::etcd
