@@ -4,6 +4,7 @@
 
 #include "bootstrap/set_up.hpp"
 #include "config/directory.hpp"
+#include "config/etcd.hpp"
 #include "config/instance.hpp"
 #include "exit.hpp"
 #include "options.hpp"
@@ -44,6 +45,20 @@ struct SetUpFlags {
         return complete;
     }
 };
+
+void add_etcd_options(CLI::App& command, config::Etcd& etcd) {
+    const auto set_urls = [&etcd](const std::string& urls) { etcd.endpoints = config::split_etcd_endpoints({urls}); };
+    auto* urls = command.add_option_function<std::string>("--etcd", set_urls, "Keep the lease in this etcd")
+                     ->type_name("URL[,URL]");
+    const auto add_file = [&](const char* flag, std::string& path, const char* description) {
+        const auto set_path = [&path](const std::string& given) { path = given.empty() ? "" : absolute(given); };
+        command.add_option_function<std::string>(flag, set_path, description)->type_name("FILE")->needs(urls);
+    };
+    add_file("--etcd-ca", etcd.ca, "The certificate authority of etcd (default: those of the system)");
+    add_file("--etcd-cert", etcd.cert, "The client certificate for etcd");
+    add_file("--etcd-key", etcd.key, "The key of that certificate");
+    add_file("--etcd-auth-file", etcd.auth_file, "A file with user:password for etcd");
+}
 
 void print_guarantee(const output::Guarantee& guarantee, const Options& options) {
     if (options.json)
@@ -115,6 +130,7 @@ Command add_init(CLI::App& app, Options& options) {
     add_choice(*command, "--durability", flags->request.durability, durabilities,
                "auto (default: strict from three nodes on), strict, relaxed or async")
         ->type_name("MODE");
+    add_etcd_options(*command, flags->request.etcd);
     flags->add_to(*command, true);
     return {command, [=, &options]() -> Result<int> {
                 auto request = flags->complete(options);

@@ -3,6 +3,7 @@
 #include "agent/admin/key.hpp"
 #include "agent/admission.hpp"
 #include "bootstrap/addresses.hpp"
+#include "bootstrap/etcd_access.hpp"
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/invitation.hpp"
@@ -56,6 +57,7 @@ class Init {
         if (ready) ready = choose_address();
         if (ready) ready = choose_ports();
         if (ready) ready = server_.runs ? check_server() : plan_configuration();
+        if (ready) ready = check_etcd();
         if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
         if (!ready) return fail(ready.error());
 
@@ -84,6 +86,9 @@ class Init {
         steps.step("pg_hba", "add pg_hba.conf entries for pgcm and replicator", [&] { return admit_members(); });
         steps.step("logins", "test the logins of pgcm and replicator",
                    [&] { return with_detail(test_local_logins(server_, local_node(), address_), ""); });
+        if (!keeps_configuration_ && !request_.etcd.endpoints.empty())
+            steps.step("etcd", fmt::format("claim the name \"{}\" in etcd", config_.cluster),
+                       [&] { return with_detail(claim_name_in_etcd(config_, server_, state_.system_identifier), ""); });
         steps.step("configuration", "write " + request_.config_file, [&]() -> StepResult {
             return keeps_configuration_ ? "kept the existing file" : steps.write_configuration(toml_);
         });
@@ -113,6 +118,16 @@ class Init {
             return fail(ErrorCode::usage, "--durability cannot be used for a server that already has standbys",
                         "omit it, join the standbys, then run: pgcm config set sync.mode=quorum sync.strict=true");
         return {};
+    }
+
+    Result<void> check_etcd() const {
+        if (!keeps_configuration_) return check_etcd_for_init(config_, server_, state_.system_identifier);
+
+        auto present = config_.lease.etcd;
+        present.votes = 0;
+        if (request_.etcd.endpoints.empty() || request_.etcd == present) return {};
+        return fail(ErrorCode::usage, "--etcd cannot change an existing cluster",
+                    "set the files of [lease] in pgcm.toml on each host, then run: pgcm config set lease.etcd=URL");
     }
 
     Result<void> load_existing_configuration() {
@@ -214,10 +229,17 @@ class Init {
         if (auto checked = check_requested_durability(); !checked) return checked;
         if (keeps_configuration_) return {};
         const auto node = node_name(request_);
-        toml_ = for_this_host(new_configuration(node), node, server_);
-        return config::parse(toml_, request_.config_file, {node, ""}).map([&](const config::Config& parsed) {
-            config_ = parsed;
-        });
+        toml_ = for_this_host(with_etcd(new_configuration(node), request_.etcd), node, server_);
+        auto parsed = config::parse(toml_, request_.config_file, {node, ""});
+        if (parsed) {
+            config_ = std::move(*parsed);
+            return {};
+        }
+
+        // The value came from an option; the position is in a file that does not exist yet.
+        auto& what = parsed.error().what;
+        if (const auto key = what.find(": lease."); key != std::string::npos) what.erase(0, key + 2);
+        return fail(parsed.error());
     }
 
     std::string new_configuration(const std::string& node) const {

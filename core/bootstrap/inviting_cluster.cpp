@@ -8,6 +8,7 @@
 #include "agent/admission.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
+#include "config/etcd.hpp"
 #include "config/load.hpp"
 #include "config/upgraded_paths.hpp"
 #include "config/values.hpp"
@@ -54,7 +55,7 @@ Result<void> fetch_agent_configuration(InvitingCluster& cluster, const Conninfo&
     const auto text = from_hex(file ? file->single().value_or("") : "").value_or("");
     cluster.toml = config::with_members(!text.empty() && config::is_utf8(text) ? text : cluster.invitation.toml,
                                         config::without_defaults(*members));
-    cluster.toml = config::with_value(cluster.toml, "cluster", "local", "");
+    cluster.toml = config::with_value(config::with_etcd_endpoints(cluster.toml, *members), "cluster", "local", "");
     const auto name = "pgcm.toml of " + login.get("host").value_or("");
     auto current = config::parse(cluster.toml, name);
     // After `pgcm upgrade`, the file still names the old server.

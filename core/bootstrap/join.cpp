@@ -7,6 +7,7 @@
 
 #include "agent/admin/key.hpp"
 #include "bootstrap/addresses.hpp"
+#include "bootstrap/etcd_access.hpp"
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/inviting_cluster.hpp"
@@ -65,6 +66,7 @@ class Join {
         if (ready) ready = check_required_files();
         if (ready) ready = plan_configuration();
         if (ready && !request_.instance.empty()) ready = others_.check_ports_are_free(config_, address_);
+        if (ready) ready = check_etcd_for_join(config_, server_);
         if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
         if (!ready) return fail(ready.error());
 

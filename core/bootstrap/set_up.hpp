@@ -17,6 +17,7 @@ struct SetUpRequest {
     bool restart = false;     // also while clients are connected
     bool dry_run = false;
     std::optional<config::Durability> durability{};  // empty: automatic, unless the cluster is adopted
+    config::Etcd etcd{};                             // of a new cluster
     commands::Progress progress{};                   // may be empty
     commands::Agree agree{};                         // may be empty
 };

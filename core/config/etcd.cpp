@@ -6,7 +6,9 @@
 #include <boost/algorithm/string/predicate.hpp>
 #include <boost/algorithm/string/trim.hpp>
 
+#include "config/cluster_keys.hpp"
 #include "config/reader.hpp"
+#include "config/toml_edit.hpp"
 #include "config/values.hpp"
 
 namespace pgcm::config {
@@ -111,6 +113,12 @@ std::vector<NodeName> etcd_voters(const Config& config) {
     for (int vote = 1; vote <= config.lease.etcd.votes; ++vote)
         names.push_back(NodeName::make(vote == 1 ? "etcd" : fmt::format("etcd-{}", vote)).value());
     return names;
+}
+
+std::string with_etcd_endpoints(std::string_view toml, const Members& members) {
+    const auto root = table_if_valid(members.toml);
+    const auto urls = root ? (*root)[cluster_wide_section].at_path(etcd_key).value_or(std::string{}) : "";
+    return with_value(toml, "lease", "etcd", urls.empty() ? "" : toml_array(split_etcd_endpoints({urls})));
 }
 
 void validate_etcd(Reader& reader, const Config& config) {

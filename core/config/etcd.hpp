@@ -5,6 +5,7 @@
 namespace pgcm::config {
 
 class Reader;
+struct Members;
 
 inline constexpr const char* etcd_key = "lease.etcd";
 
@@ -25,6 +26,9 @@ int intended_etcd_votes(const Config& config);
 
 // Each vote is a witness to the rules: "etcd", "etcd-2", ...
 std::vector<NodeName> etcd_voters(const Config& config);
+
+// The text of a configuration file whose lease.etcd is that of the membership.
+std::string with_etcd_endpoints(std::string_view toml, const Members& members);
 
 void validate_etcd(Reader& reader, const Config& config);
 

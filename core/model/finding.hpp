@@ -20,6 +20,7 @@ enum class FindingCode {
     sync_not_strict,
     // who answers, and as what
     unreachable,
+    etcd_endpoint,
     examination_failed,
     database_differs,
     system_differs,

@@ -1,6 +1,7 @@
 #pragma once
 // Lets a single-threaded command that runs as root connect to PostgreSQL as another system user.
 #include <optional>
+#include <vector>
 
 #include "os/host.hpp"
 
@@ -20,6 +21,19 @@ class EffectiveUser {
 
   private:
     bool changed_ = false;
+};
+
+// While it exists, the process has that user's groups. It must begin before an EffectiveUser, and end after it.
+class EffectiveGroups {
+  public:
+    EffectiveGroups(const std::string& user, const std::optional<Account>& account);
+    ~EffectiveGroups();
+    EffectiveGroups(const EffectiveGroups&) = delete;
+    EffectiveGroups& operator=(const EffectiveGroups&) = delete;
+
+  private:
+    std::optional<std::uint32_t> group_;  // before; empty: nothing was changed
+    std::vector<std::uint32_t> others_;
 };
 
 // For this process and its children. No other thread may be running.

@@ -34,7 +34,8 @@ constexpr auto messages = std::to_array<Message>({
     {not_a_node, "", "only an agent on a node's own host can promote, rejoin or fence its server"},
     {voters_few, "{voters|too few} voters cannot form a majority after one is lost",
      "without a lease, a network partition can result in two primaries (split brain)",
-     "run `pgcm witness add NAME CONNINFO` for a database on a third host; or add a third node: run `sudo pgcm init` "
+     "run `pgcm witness add NAME CONNINFO` for a database on a third host, or `pgcm config set lease.etcd=URL`; or add "
+     "a third node: run `sudo pgcm init` "
      "on the primary, then the command that it prints on the new host"},
     {run_as, "", "a server that cannot be started as its owner stays down after a crash or a rejoin"},
     {programs, "", "pgcm needs the PostgreSQL binaries to start, rewind and clone the server"},
@@ -50,6 +51,9 @@ constexpr auto messages = std::to_array<Message>({
     {unreachable, "does not accept connections[ ({reach})][: {message}][ (SQLSTATE {sqlstate})]",
      "this server cannot be promoted or vote, and its other checks were skipped",
      "check the server, its host and the network; on a node: journalctl -u pgcm-watch"},
+    {etcd_endpoint, "{message|an endpoint of lease.etcd is unusable}",
+     "the other endpoints may fail too; endpoints of two etcd clusters can result in two primaries",
+     "repair that member of etcd, or correct the list: pgcm config set lease.etcd=URL,URL"},
     {examination_failed, "could not run all checks[: {message}]", "there may be problems that are not reported",
      "fix the reported error, or allow more time: pgcm config check --timeout 30s"},
     {database_differs, "pgcm connects to database {database|of another name}[, but to {expected} on {there}]",

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "etcd/setup.hpp"
 #include "monitor/auditor.hpp"
 #include "monitor/observer.hpp"
 #include "os/process.hpp"
@@ -45,7 +46,24 @@ class CheckupRun {
         checkup_.servers =
             co_await monitor::audit(std::move(servers), observer_.resolver(), config_.policy.probe_timeout);
         if (checkup_.host) compare_directories();
-        co_return preflight::diagnose(view, checkup_, config_.policy, config_.server);
+        auto found = preflight::diagnose(view, checkup_, config_.policy, config_.server);
+        if (config_.lease.etcd.votes > 0 && view.witnesses.back().reach == Reach::accepting)
+            co_await check_etcd_endpoints(found);
+        co_return found;
+    }
+
+    // A probe asks only one of them.
+    asio::awaitable<void> check_etcd_endpoints(CheckResults& found) {
+        auto config = config_;
+        config.command_timeout = config_.policy.probe_timeout;
+        const auto checked = co_await etcd::check_each_endpoint(config);
+        if (checked) co_return;
+
+        const bool is_misconfigured = checked.error().code == ErrorCode::usage;
+        found.push_back({FindingCode::etcd_endpoint,
+                         is_misconfigured ? Severity::critical : Severity::warning,
+                         {},
+                         {{"message", checked.error().what}}});
     }
 
   private:

@@ -1,7 +1,9 @@
 #include "os/effective_user.hpp"
 
+#include <grp.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 namespace pgcm {
@@ -15,6 +17,24 @@ EffectiveUser::EffectiveUser(const std::optional<Account>& account)
 
 EffectiveUser::~EffectiveUser() {
     if (changed_ && ::seteuid(0) != 0) std::abort();
+}
+
+EffectiveGroups::EffectiveGroups(const std::string& user, const std::optional<Account>& account) {
+    if (!account) return;
+
+    others_.resize(static_cast<std::size_t>(std::max(::getgroups(0, nullptr), 0)));
+    if (::getgroups(static_cast<int>(others_.size()), others_.data()) < 0) return;
+
+    const auto before = ::getegid();
+    if (::setegid(account->group) != 0) return;
+    group_ = before;
+    ::initgroups(user.c_str(), account->group);
+}
+
+EffectiveGroups::~EffectiveGroups() {
+    if (!group_) return;
+    ::setgroups(others_.size(), others_.data());
+    if (::setegid(*group_) != 0) std::abort();
 }
 
 void remove_from_environment(const std::string& name) {

@@ -19,6 +19,7 @@ const CheckResults all{
      Severity::critical,
      a,
      {{"reach", "rejecting"}, {"message", "no."}, {"sqlstate", "28000"}}},
+    {FindingCode::etcd_endpoint, Severity::warning, {}, {{"message", "could not use etcd: http://e3: refused"}}},
     {FindingCode::examination_failed, Severity::warning, a, {{"message", "permission denied"}}},
     {FindingCode::database_differs, Severity::critical, a, {{"database", "x"}, {"expected", "y"}, {"there", "b"}}},
     {FindingCode::system_differs, Severity::critical, a, {{"system_identifier", "8"}, {"expected", "7"}}},
