@@ -14,7 +14,8 @@ class Configuration(CommandTest):
         shown = self.document(SHOW, text)
         self.assertEqual(shown["lease"]["ttl_ms"], 10_000)
         etcd = 'etcd = ["https://e1:2379"]\nca = "/a"\ncert = "/b"\nkey = "/c"'
-        self.assertEqual(self.document(SHOW, text.replace("etcd = []", etcd)), shown)
+        lease = self.document(SHOW, text.replace("etcd = []", etcd))["lease"]
+        self.assertEqual(lease, {**shown["lease"], "etcd": ["https://e1:2379"], "ca": "/a", "cert": "/b", "key": "/c"})
 
     def test_timings_that_need_the_former_ttl(self):
         for setting, ttl in (('timing.scan_period = "3999ms"', 7000), ('timing.scan_period = "4s"', 10_000),
