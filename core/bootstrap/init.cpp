@@ -86,7 +86,8 @@ class Init {
         steps.step("pg_hba", "add pg_hba.conf entries for pgcm and replicator", [&] { return admit_members(); });
         steps.step("logins", "test the logins of pgcm and replicator",
                    [&] { return with_detail(test_local_logins(server_, local_node(), address_), ""); });
-        if (!keeps_configuration_ && !request_.etcd.endpoints.empty())
+        // A stored membership got its etcd from an earlier init, or from `config set`.
+        if (config_.lease.etcd.votes > 0 && config_.policy.members == Edition{})
             steps.step("etcd", fmt::format("claim the name \"{}\" in etcd", config_.cluster),
                        [&] { return with_detail(claim_name_in_etcd(config_, server_, state_.system_identifier), ""); });
         steps.step("configuration", "write " + request_.config_file, [&]() -> StepResult {
@@ -121,13 +122,15 @@ class Init {
     }
 
     Result<void> check_etcd() const {
-        if (!keeps_configuration_) return check_etcd_for_init(config_, server_, state_.system_identifier);
-
         auto present = config_.lease.etcd;
         present.votes = 0;
-        if (request_.etcd.endpoints.empty() || request_.etcd == present) return {};
-        return fail(ErrorCode::usage, "--etcd cannot change an existing cluster",
-                    "set the files of [lease] in pgcm.toml on each host, then run: pgcm config set lease.etcd=URL");
+        if (keeps_configuration_ && !request_.etcd.endpoints.empty() && request_.etcd != present)
+            return fail(ErrorCode::usage, "--etcd cannot change an existing cluster",
+                        "set the files of [lease] in pgcm.toml on each host, then run: pgcm config set lease.etcd=URL");
+
+        // A member of etcd that is down must not prevent a new invitation.
+        if (keeps_configuration_ && state_.knows_invitations) return {};
+        return check_etcd_for_init(config_, server_, state_.system_identifier);
     }
 
     Result<void> load_existing_configuration() {
