@@ -194,10 +194,10 @@ class DebianCluster(Cluster):
             if Path(PGCM).resolve() != (BUILD / "pgcm").resolve():
                 shutil.copy(PGCM, node.root / "usr/bin/pgcm")
 
-    def init_and_join(self):
+    def init_and_join(self, options=""):
         """On bare hosts: README's two commands, then access for the tests' own sessions and clients."""
         first, *others = self
-        line = first.shell("sudo pgcm init --yes").expect(0).out
+        line = first.shell(f"sudo pgcm init --yes {options}").expect(0).out
         self._psql(first, "CREATE ROLE root SUPERUSER LOGIN")
         for node in others:
             node.shell(line, seconds=180).expect(0)

@@ -4,6 +4,7 @@ import subprocess
 
 from cluster import SERVER
 from debian import DebianCluster
+from etcd_cluster import HostsEtcdCluster
 from local_cluster import LocalCluster
 from processes import run
 from waiting import until
@@ -21,11 +22,16 @@ def wait_ready(cluster):
 
 
 @contextlib.contextmanager
-def new_cluster(size=3, systemd=False):
-    """On loopback, or from the package on hosts with systemd."""
-    cluster = DebianCluster(nodes=size, bare=True) if systemd else LocalCluster()
+def new_cluster(size=3, systemd=False, etcd=False):
+    """On loopback, or from the package on hosts with systemd; there also with `etcd`, and then strict."""
+    if etcd:
+        cluster = HostsEtcdCluster(size)
+    else:
+        cluster = DebianCluster(nodes=size, bare=True) if systemd else LocalCluster()
     try:
-        if systemd:
+        if etcd:
+            cluster.set_up("strict")
+        elif systemd:
             cluster.init_and_join()
         else:
             _set_up(cluster, size)
