@@ -78,6 +78,7 @@ class PeerNode(Node):
 class PeerCluster:
     """What tests/live/cluster.py's Cluster is for pgcm, as far as the clients and the measures need it."""
     packages = programs = ()
+    names = ("p1", "p2", "p3")
 
     def __init__(self):
         self.base = self.dir = Path(tempfile.mkdtemp(prefix="pgcm-peers-"))
@@ -88,7 +89,7 @@ class PeerCluster:
         living.append(self)
         ports = free_ports(8)
         self.nodes = {}
-        for number, name in enumerate(("p1", "p2", "p3")):
+        for number, name in enumerate(self.names):
             facts = {"port": ports[number], "socket": "", "netns": "", "host": "127.0.0.1", "http": ""}
             self.nodes[name] = PeerNode(name, facts, self)
         self.extra_ports = ports[3:]
@@ -156,12 +157,12 @@ class PeerCluster:
         return found[0] if len(found) == 1 else None
 
     def healthy(self, seconds=PATIENCE):
-        """Waits until two standbys stream from the one primary, and the tool itself says that all is well."""
+        """Waits until all standbys stream from the one primary, and the tool itself says that all is well."""
         def is_healthy():
             primary = self.primary()
             streaming = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'"
             try:
-                return primary if primary and primary.value(streaming) == 2 and self.is_ready() else None
+                return primary if primary and primary.value(streaming) == len(self.nodes) - 1 and self.is_ready() else None
             except (psycopg2.Error, TimeoutError, OSError, ValueError):
                 return None
         return until(lambda: f"a healthy cluster: {self.roles()}", is_healthy, seconds)
@@ -293,13 +294,18 @@ class Patroni(PeerCluster):
     """ttl, loop_wait and retry_timeout at the least that Patroni takes; etcd with one member."""
     programs = ("/usr/bin/patroni", "/usr/bin/patronictl", "/usr/bin/etcd")
 
-    def make(self):
+    def start_etcd(self):
+        """Returns its members as HOST:PORT."""
         self.etcd, peer = (f"127.0.0.1:{port}" for port in self.extra_ports[:2])
         self.start("other", "etcd.log", "/usr/bin/etcd", "--name=e1", f"--data-dir={self.dir}/other/etcd",
                    f"--listen-client-urls=http://{self.etcd}", f"--advertise-client-urls=http://{self.etcd}",
                    f"--listen-peer-urls=http://{peer}", f"--initial-advertise-peer-urls=http://{peer}",
                    f"--initial-cluster=e1=http://{peer}")
         until("etcd answers", self.etcd_answers)
+        return [self.etcd]
+
+    def make(self):
+        self.etcd_hosts = self.start_etcd()
         self.rest = dict(zip(self.nodes, self.extra_ports[2:]))
         password = secrets.token_hex(16)
         for node in self:
@@ -313,7 +319,7 @@ class Patroni(PeerCluster):
         dynamic = {"ttl": 20, "loop_wait": 1, "retry_timeout": 3,
                    "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": SETTINGS}}
         return {"scope": "peers", "name": node.name, "restapi": {"listen": rest, "connect_address": rest},
-                "etcd3": {"host": self.etcd}, "watchdog": {"mode": "off"},
+                "etcd3": {"hosts": self.etcd_hosts}, "watchdog": {"mode": "off"},
                 "bootstrap": {"dcs": dynamic, "initdb": [{"encoding": "UTF8"}, {"locale": "C"}]},
                 "postgresql": {
                     "listen": f"{node.host}:{node.port}", "connect_address": f"{node.host}:{node.port}",
@@ -332,7 +338,7 @@ class Patroni(PeerCluster):
     def is_ready(self):
         with HTTP.open(f"http://127.0.0.1:{self.rest['p1']}/cluster", timeout=2) as answer:
             members = json.load(answer)["members"]
-        return sorted(member["role"] for member in members) == ["leader", "replica", "replica"] and \
+        return sorted(member["role"] for member in members) == ["leader"] + ["replica"] * (len(self.nodes) - 1) and \
             all(member["state"] in ("running", "streaming") for member in members)
 
     def switch_over(self, old):
