@@ -27,7 +27,8 @@ asio::awaitable<Result<failover::VoterAnswer>> EtcdVoter::ask(failover::VoterQue
     if (ask.kind != failover::QuestionKind::take && vote_.owns(key)) co_await store_.keep_alive(lease_, deadline);
 
     auto answer = vote_.answer(key);
-    answer.clock = snapshot->date;
+    // All votes would show the same clock, and outvote the nodes that contradict it.
+    if (voter_.str() == config::first_etcd_voter) answer.clock = snapshot->date;
     answer.members = snapshot->members();
     if (terms_.looks_only) answer = supposed(std::move(answer), ask, terms_, false);
     co_return answer;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "commands/member_versions.hpp"
+#include "config/etcd.hpp"
 #include "etcd/setup.hpp"
 
 namespace pgcm::commands {
@@ -19,19 +20,40 @@ asio::awaitable<Result<void>> check_proposed_etcd(const config::Config& current,
         co_return fail(ErrorCode::usage, "lease.etcd has no effect while failover.quorum is \"any\"",
                        "set both: pgcm config set lease.etcd=URL failover.quorum=majority");
 
-    const auto id = co_await etcd::check_each_endpoint(next);
-    if (!id) co_return fail(id.error());
+    if (auto usable = co_await etcd::check_each_endpoint(next); !usable) co_return usable;
     if (current.lease.etcd.endpoints.empty()) co_return co_await etcd::check_name(next, std::move(system));
 
     // Until all agents have the change, two of them could each hold the vote in another etcd.
     const char* hint = "to move to another etcd, first run: pgcm config unset lease.etcd";
-    const auto present_id = co_await etcd::check_any_endpoint(current);
-    if (!present_id)
+    const auto is_same = co_await etcd::share_etcd(current, next);
+    if (!is_same)
         co_return fail(ErrorCode::refused,
-                       "could not compare the new endpoints with the present ones: " + present_id.error().what, hint);
-    if (*present_id != *id)
-        co_return fail(ErrorCode::refused, "the new endpoints belong to another etcd cluster", hint);
+                       "could not compare the new endpoints with the present ones: " + is_same.error().what, hint);
+    if (!*is_same) co_return fail(ErrorCode::refused, "the new endpoints belong to another etcd cluster", hint);
     co_return Result<void>{};
+}
+
+int etcd_votes_during(const config::Config& current, const config::Config& target, const View& view) {
+    const auto votes = current.lease.etcd.votes;
+    const auto fewer = std::max(config::intended_etcd_votes(target), 1);
+    if (votes <= fewer) return votes;
+    if (target.lease.etcd.votes == 0) return fewer;
+
+    // With several nodes down, the primary may need all votes of etcd until one of those nodes is removed.
+    auto voters = view.voters();
+    const auto surplus = config::etcd_voters(current);
+    std::erase_if(voters, [&](const Observation* voter) {
+        return std::find(surplus.begin() + fewer, surplus.end(), voter->node) != surplus.end();
+    });
+    const auto reachable = std::ranges::count(voters, Reach::accepting, &Observation::reach);
+    return reachable >= majority_of(voters.size()) ? fewer : votes;
+}
+
+Policy policy_with_etcd_votes(const config::Config& config, int most) {
+    auto policy = config.policy;
+    policy.witnesses.resize(config.witnesses.size() +
+                            static_cast<std::size_t>(std::min(config.lease.etcd.votes, most)));
+    return policy;
 }
 
 Result<config::Config> with_etcd_votes_nearer(config::Config config, int votes) {

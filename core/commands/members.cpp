@@ -83,23 +83,19 @@ class MembersCommand {
     }
 
     Outcome carry_out_request() {
-        auto target =
-            requested_configuration(intended_configuration(config_, config::transition_of(stored_)), request_);
-        if (!target) co_return fail(target.error());
-
-        // etcd leaves with its last vote, and enters with its first.
-        const bool drops_etcd = config_.lease.etcd.votes > 0 && target->lease.etcd.votes == 0;
-        auto done = Result<void>{};
-        while (done && drops_etcd && config_.lease.etcd.votes > 1 && !request_.dry_run)
-            done = co_await change_etcd_votes(1);
-        if (!done) co_return done;
-        if (drops_etcd && request_.dry_run) config_.policy.witnesses.resize(config_.witnesses.size() + 1);
-
-        done = plan(std::move(*target));
+        auto done = plan_request();
         if (done) done = co_await check_connections();
         if (done) done = co_await check_cluster();
         if (done && request_.agree && !request_.dry_run)
             done = request_.agree(summary_ + consequences(config_.policy, target_.policy));
+        if (!done) co_return done;
+
+        const bool drops_etcd = config_.lease.etcd.votes > 0 && target_.lease.etcd.votes == 0;
+        const auto votes = etcd_votes_during(original_, target_, answer_.view);
+        if (config_.lease.etcd.votes > votes && !request_.dry_run) {
+            while (done && config_.lease.etcd.votes > votes) done = co_await change_etcd_votes(votes);
+            if (done) done = plan_request();
+        }
         if (done) done = co_await run_steps();
         // An etcd that is lost for good must not keep the cluster from leaving it.
         if (done && drops_etcd && !request_.dry_run) (void)co_await etcd::release_name(original_, stored_.edition);
@@ -215,7 +211,17 @@ class MembersCommand {
                std::ranges::any_of(primaries(answer_.view, cluster_system(answer_.view)), has_slot);
     }
 
-    Result<void> plan(config::Config target) {
+    Result<void> plan_request() {
+        const auto current = intended_configuration(config_, config::transition_of(stored_));
+        auto target = requested_configuration(current, request_);
+        if (!target) return fail(target.error());
+
+        const auto votes = std::max(etcd_votes_during(current, *target, answer_.view), 1);
+        return plan(std::move(*target), votes);
+    }
+
+    // As if etcd had no more than so many votes, before and after.
+    Result<void> plan(config::Config target, int etcd_votes = std::numeric_limits<int>::max()) {
         const auto unfinished = config::transition_of(stored_);
         original_ = intended_configuration(config_, unfinished);
         target_ = std::move(target);
@@ -228,8 +234,8 @@ class MembersCommand {
             return fail(ErrorCode::refused, primary.str() + " is the primary",
                         "make another node primary first: pgcm switchover");
 
-        planned_ = {.current = config_.policy,
-                    .target = target_.policy,
+        planned_ = {.current = policy_with_etcd_votes(config_, etcd_votes),
+                    .target = policy_with_etcd_votes(target_, etcd_votes),
                     .primary = primary,
                     .unfinished = unfinished,
                     .needs_upgraded_agents = request_.reconfigures || request_.adds_witness,

@@ -30,20 +30,6 @@ std::string host_in(std::string_view text) {
     return std::string{consists_of(text, letters) ? text : ""};
 }
 
-void validate_endpoints(Reader& reader, const Etcd& etcd) {
-    if (etcd.endpoints.size() > max_endpoints)
-        reader.fail(etcd_key, fmt::format("has more than the limit of {} endpoints", max_endpoints));
-
-    for (const auto& url : etcd.endpoints) {
-        const auto endpoint = parse_etcd_endpoint(url);
-        if (!endpoint)
-            reader.fail(etcd_key, endpoint.error().what, endpoint.error().hint);
-        else if (!endpoint->uses_tls && !(etcd.ca.empty() && etcd.cert.empty()))
-            reader.fail(etcd_key, toml_string(url) + " does not use TLS, but lease.ca or lease.cert is set",
-                        "write https://, or remove those keys");
-    }
-}
-
 void validate_names(Reader& reader, const Config& config) {
     const auto refuse_if_reserved = [&](const char* label, const NodeName& name, std::size_t index) {
         const auto& text = name.str();
@@ -87,6 +73,20 @@ Result<EtcdEndpoint> parse_etcd_endpoint(std::string_view url) {
     return endpoint;
 }
 
+Result<void> check_etcd_endpoints(const Etcd& etcd) {
+    if (etcd.endpoints.size() > max_endpoints)
+        return fail(ErrorCode::usage, fmt::format("has more than the limit of {} endpoints", max_endpoints));
+
+    for (const auto& url : etcd.endpoints) {
+        const auto endpoint = parse_etcd_endpoint(url);
+        if (!endpoint) return fail(endpoint.error());
+        if (!endpoint->uses_tls && !(etcd.ca.empty() && etcd.cert.empty()))
+            return fail(ErrorCode::usage, toml_string(url) + " does not use TLS, but lease.ca or lease.cert is set",
+                        "write https://, or remove those keys");
+    }
+    return {};
+}
+
 std::vector<std::string> split_etcd_endpoints(const std::vector<std::string>& texts) {
     std::vector<std::string> urls;
     for (const auto& text : texts) {
@@ -111,7 +111,7 @@ int intended_etcd_votes(const Config& config) {
 std::vector<NodeName> etcd_voters(const Config& config) {
     std::vector<NodeName> names;
     for (int vote = 1; vote <= config.lease.etcd.votes; ++vote)
-        names.push_back(NodeName::make(vote == 1 ? "etcd" : fmt::format("etcd-{}", vote)).value());
+        names.push_back(NodeName::make(vote == 1 ? first_etcd_voter : fmt::format("etcd-{}", vote)).value());
     return names;
 }
 
@@ -127,7 +127,8 @@ void validate_etcd(Reader& reader, const Config& config) {
         reader.fail(etcd.cert.empty() ? "lease.key" : "lease.cert", "lease.cert and lease.key must be set together");
     if (etcd.endpoints.empty()) return;
 
-    validate_endpoints(reader, etcd);
+    if (const auto checked = check_etcd_endpoints(etcd); !checked)
+        reader.fail(etcd_key, checked.error().what, checked.error().hint);
     validate_names(reader, config);
 }
 

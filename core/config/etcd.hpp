@@ -8,6 +8,7 @@ class Reader;
 struct Members;
 
 inline constexpr const char* etcd_key = "lease.etcd";
+inline constexpr const char* first_etcd_voter = "etcd";
 
 struct EtcdEndpoint {
     bool uses_tls = false;
@@ -17,6 +18,9 @@ struct EtcdEndpoint {
 
 // "https://host:2379"; the port is optional. Error: usage; it never repeats a URL that may hold a password.
 Result<EtcdEndpoint> parse_etcd_endpoint(std::string_view url);
+
+// Error: usage; a URL is invalid, or would do without the TLS that lease.ca or lease.cert asks for.
+Result<void> check_etcd_endpoints(const Etcd& etcd);
 
 // Each text may hold several URLs, separated by commas.
 std::vector<std::string> split_etcd_endpoints(const std::vector<std::string>& texts);

@@ -19,11 +19,10 @@ constexpr milliseconds login_poll_period = 10ms;
 
 // There is no token, it has expired, its member was restarted, or users or roles have changed.
 bool needs_login(const Failure& failure, bool had_token) {
-    const auto mentions = [&](std::string_view text) { return failure.message.find(text) != std::string::npos; };
     // A gateway that requires client certificates takes a request without a token for one of a user without roles.
-    if (!had_token && mentions("permission denied")) return true;
-    return failure.code == unauthenticated || mentions("invalid auth token") || mentions("user name is empty") ||
-           mentions("revision of auth store is old");
+    if (!had_token && failure.mentions("permission denied")) return true;
+    return failure.code == unauthenticated || failure.mentions("invalid auth token") ||
+           failure.mentions("user name is empty") || failure.mentions("revision of auth store is old");
 }
 
 // Ends an attempt, so that Asio's operator || goes on waiting for the others.
@@ -66,6 +65,7 @@ asio::awaitable<Answer<Response>> Client::read(Request request, BootTime deadlin
         all.message +=
             fmt::format("{}{}: {}", all.message.empty() ? "" : "; ", members_[member]->url(), failure.message);
         if (failure.reach == Reach::rejecting) all.reach = failure.reach;
+        if (failure.reach == Reach::stalled) login_.doubt(clock_.now());
     }
     co_return tl::unexpected(std::move(all));
 }
@@ -114,7 +114,11 @@ asio::awaitable<Answer<Response>> Client::call(Connection& member, const Request
 
     auto token = login_.token();
     auto response = co_await member.post(request, token, deadline);
-    if (response || !needs_login(response.error(), !token.empty())) co_return response;
+    if (response) co_return response;
+
+    // Some builds of etcd 3.4 close the connection instead of sending their error.
+    const bool may_hide_error = !auth_file_.empty() && response.error().message.starts_with(no_response);
+    if (!may_hide_error && !needs_login(response.error(), !token.empty())) co_return response;
 
     const auto replaced = co_await replace_token(member, token, deadline);
     if (!replaced) co_return tl::unexpected(replaced.error());
@@ -155,7 +159,7 @@ asio::awaitable<Answer<void>> Client::log_in(Connection& member, BootTime deadli
     }
 
     auto& failure = response.error();
-    if (failure.message.find("authentication is not enabled") != std::string::npos) {
+    if (failure.mentions("authentication is not enabled")) {
         login_.succeed(member, "");
         co_return Answer<void>{};
     }

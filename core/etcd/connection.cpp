@@ -154,7 +154,7 @@ Failure lost_connection(const error_code& error, bool uses_tls) {
         return {Reach::rejecting,
                 "etcd rejected the TLS session: " + error.message() + "; check lease.cert and lease.key"};
     const std::string_view question = uses_tls ? "does it require a client certificate?" : "does it expect https://?";
-    return {Reach::refused, fmt::format("no response: {}; {}", error.message(), question)};
+    return {Reach::refused, fmt::format("{}: {}; {}", no_response, error.message(), question)};
 }
 
 }  // namespace

@@ -14,7 +14,12 @@ struct Failure {
     Reach reach = Reach::rejecting;
     std::string message;  // never a secret
     int code = 0;         // the gRPC status, if etcd has answered
+
+    bool mentions(std::string_view text) const { return message.find(text) != std::string::npos; }
 };
+
+// Begins the message if the member has closed the connection instead of answering.
+inline constexpr std::string_view no_response = "no response";
 
 template <class T>
 using Answer = tl::expected<T, Failure>;

@@ -4,6 +4,8 @@ namespace pgcm::etcd {
 namespace {
 
 constexpr milliseconds between_denied_logins = 3s;
+// An etcd that is only overloaded must not get a login for each timeout.
+constexpr milliseconds between_doubts = 15s;
 // Then its member may be frozen, and another one is tried too.
 constexpr milliseconds longest_exclusive_login = 2s;
 
@@ -24,6 +26,13 @@ std::string SharedLogin::token() const {
 std::optional<Failure> SharedLogin::denial(BootTime now) const {
     const std::lock_guard lock(mutex_);
     return now - denied_at_ < between_denied_logins ? denial_ : std::nullopt;
+}
+
+void SharedLogin::doubt(BootTime now) {
+    const std::lock_guard lock(mutex_);
+    if (token_.empty() || (doubted_at_ && now - *doubted_at_ < between_doubts)) return;
+    token_.clear();
+    doubted_at_ = now;
 }
 
 bool SharedLogin::begin(const Connection& member, BootTime now) {

@@ -17,6 +17,10 @@ class SharedLogin {
     // The failure of the last login, if etcd has denied it a moment ago.
     std::optional<Failure> denial(BootTime now) const;
 
+    // No member has answered in time. A restored etcd does not reject an older token, but waits for the Raft index in
+    // it.
+    void doubt(BootTime now);
+
     // Whether `member` may send or continue a login: no other connection has begun one lately.
     bool begin(const Connection& member, BootTime now);
     // These end the login of `member`. An empty token: etcd's authentication is off.
@@ -31,6 +35,7 @@ class SharedLogin {
     BootTime begun_at_;
     std::optional<Failure> denial_;
     BootTime denied_at_;
+    std::optional<BootTime> doubted_at_;
 };
 
 }  // namespace pgcm::etcd

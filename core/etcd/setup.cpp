@@ -27,7 +27,7 @@ struct Session {
 tl::unexpected<Error> unusable(const config::Config& config, const Failure& failure) {
     std::string hint;
     if (failure.reach != Reach::rejecting) hint = "check the URL, and that this host can reach etcd's client port";
-    if (failure.message.find("permission denied") != std::string::npos)
+    if (failure.mentions("permission denied"))
         hint = "etcdctl role grant-permission ROLE --prefix readwrite " + shell_quoted(key_prefix(config.cluster));
     return fail(ErrorCode::refused, "could not use etcd: " + failure.message, std::move(hint));
 }
@@ -60,41 +60,59 @@ Result<void> check_credentials(const config::Etcd& settings) {
     return read_credentials(settings.auth_file).map([](const Credentials&) {});
 }
 
-asio::awaitable<Result<std::string>> check_access(const config::Config& config, std::string only) {
-    if (const auto checked = check_credentials(config.lease.etcd); !checked) co_return fail(checked.error());
+asio::awaitable<Result<void>> check_access(const config::Config& config, Session& session) {
+    auto checked = config::check_etcd_endpoints(config.lease.etcd);
+    if (checked) checked = check_credentials(config.lease.etcd);
+    if (!checked) co_return checked;
 
-    Session session(config, only);
     const auto snapshot = co_await read_snapshot(config, session);
     if (!snapshot) co_return fail(snapshot.error());
+    const auto writable = co_await session.store.test_update(session.deadline);
+    if (!writable) co_return unusable(config, writable.error());
+    co_return Result<void>{};
+}
 
-    // etcd checks the permissions for a whole transaction, even if its condition is false.
-    Update never{owner_key, std::numeric_limits<std::int64_t>::max(), ""};
-    const auto permitted = co_await session.store.update(std::move(never), session.deadline);
-    if (!permitted) co_return unusable(config, permitted.error());
-    co_return snapshot->cluster_id;
+// Whether this is the etcd that has the lease `marker`; the first call creates one, without keys. Cluster IDs would not
+// tell: all servers that run alone with the default peer URL have the same.
+asio::awaitable<Result<bool>> has_marker(const config::Config& config, std::string only, LeaseId& marker) {
+    constexpr milliseconds marker_ttl = 2min;
+    Session session(config, only);
+    if (const auto usable = co_await check_access(config, session); !usable) co_return fail(usable.error());
+
+    const auto granted = co_await session.store.grant_lease(marker_ttl, session.deadline, marker);
+    if (granted) co_return std::exchange(marker, *granted) == 0;
+    if (granted.error().mentions("lease already exists")) co_return true;
+    co_return unusable(config, granted.error());
 }
 
 }  // namespace
 
-asio::awaitable<Result<std::string>> check_any_endpoint(const config::Config& config) {
-    return check_access(config, "");
+asio::awaitable<Result<void>> check_any_endpoint(const config::Config& config) {
+    Session session(config);
+    co_return co_await check_access(config, session);
 }
 
-asio::awaitable<Result<std::string>> check_each_endpoint(const config::Config& config) {
+asio::awaitable<Result<void>> check_each_endpoint(const config::Config& config) {
     const auto& endpoints = config.lease.etcd.endpoints;
-    std::string cluster_id;
+    LeaseId marker = 0;
     for (const auto& url : endpoints) {
-        auto id = co_await check_access(config, url);
-        if (!id) co_return id;
+        const auto is_same = co_await has_marker(config, url, marker);
+        if (!is_same) co_return fail(is_same.error());
 
         // Each would give its vote to another node.
-        if (!cluster_id.empty() && *id != cluster_id)
+        if (!*is_same)
             co_return fail(ErrorCode::usage,
                            fmt::format("{} and {} belong to different etcd clusters", endpoints.front(), url),
                            "list only the members of one");
-        cluster_id = *id;
     }
-    co_return cluster_id;
+    co_return Result<void>{};
+}
+
+asio::awaitable<Result<bool>> share_etcd(const config::Config& one, const config::Config& other) {
+    LeaseId marker = 0;
+    auto marked = co_await has_marker(one, {}, marker);
+    if (marked) marked = co_await has_marker(other, {}, marker);
+    co_return marked;
 }
 
 asio::awaitable<Result<void>> check_name(const config::Config& config, std::string system) {

@@ -10,10 +10,12 @@ namespace asio = boost::asio;
 
 // --- these change nothing
 
-// Returns etcd's cluster ID. Error: no endpoint answers, or the keys of the cluster cannot be written.
-asio::awaitable<Result<std::string>> check_any_endpoint(const config::Config& config);
-// The same. Error: an endpoint does not answer, or two belong to different etcd clusters.
-asio::awaitable<Result<std::string>> check_each_endpoint(const config::Config& config);
+// Error: no endpoint answers, or the keys of the cluster cannot be written.
+asio::awaitable<Result<void>> check_any_endpoint(const config::Config& config);
+// The same for each endpoint. Error: usage, if two belong to different etcd clusters.
+asio::awaitable<Result<void>> check_each_endpoint(const config::Config& config);
+// Whether both use the same etcd cluster. Error: one of them has no usable endpoint.
+asio::awaitable<Result<bool>> share_etcd(const config::Config& one, const config::Config& other);
 // Error: a cluster with another system identifier has claimed this name. An empty `system` matches none.
 asio::awaitable<Result<void>> check_name(const config::Config& config, std::string system);
 

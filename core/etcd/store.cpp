@@ -100,7 +100,7 @@ json Store::range() const {
 
 // The gateway omits empty and zero fields. Throws if one is missing that cannot be empty.
 Snapshot Store::snapshot_of(const json& range, const Response& response) const {
-    Snapshot snapshot{{}, response.body.at("header").at("cluster_id"), response.date};
+    Snapshot snapshot{{}, response.date};
     for (const auto& pair : range.value("kvs", json::array()))
         snapshot.keys[decoded(pair.at("key")).substr(prefix_.size())] = {decoded(pair.value("value", "")),
                                                                          integer_in(pair.at("mod_revision"))};
@@ -157,8 +157,17 @@ asio::awaitable<Answer<void>> Store::set(std::string key, std::optional<std::str
     }
 }
 
-asio::awaitable<Answer<LeaseId>> Store::grant_lease(milliseconds ttl, BootTime deadline) {
-    Request request{"lease/grant", {{"TTL", std::chrono::ceil<std::chrono::seconds>(ttl).count()}}};
+// etcd checks the permissions and the space for a whole transaction, even if its condition is false.
+asio::awaitable<Answer<void>> Store::test_update(BootTime deadline) {
+    Update never{owner_key, std::numeric_limits<std::int64_t>::max(), ""};
+    const auto updated = co_await update(std::move(never), deadline);
+    if (!updated) co_return tl::unexpected(updated.error());
+    co_return Answer<void>{};
+}
+
+asio::awaitable<Answer<LeaseId>> Store::grant_lease(milliseconds ttl, BootTime deadline, LeaseId id) {
+    Request request{"lease/grant",
+                    {{"TTL", std::chrono::ceil<std::chrono::seconds>(ttl).count()}, {"ID", std::to_string(id)}}};
     const auto response = co_await client_.write(std::move(request), deadline);
     if (!response) co_return tl::unexpected(response.error());
     try {
@@ -176,6 +185,11 @@ asio::awaitable<void> Store::keep_alive(LeaseId lease, BootTime deadline) {
 asio::awaitable<std::string> Store::alarm(BootTime deadline) {
     Request request{"maintenance/status", json::object()};
     auto response = co_await client_.read(std::move(request), deadline);
+    if (!response && response.error().mentions("permission denied")) {
+        // Later versions show their status only to the role root.
+        const auto tested = co_await test_update(deadline);
+        if (!tested && tested.error().mentions("space exceeded")) co_return "NOSPACE";
+    }
     if (!response) co_return "";
 
     // "memberID:123 alarm:NOSPACE "

@@ -19,7 +19,6 @@ struct Snapshot {
         std::int64_t revision = 0;
     };
     std::map<std::string, Value> keys;  // without the prefix
-    std::string cluster_id;             // of etcd
     std::optional<WallTime> date;
 
     Value at(const std::string& key) const;  // with revision 0 if it does not exist
@@ -60,8 +59,11 @@ class Store {
     // Reads and updates until the key has the value.
     asio::awaitable<Answer<void>> set(std::string key, std::optional<std::string> value, BootTime deadline);
 
-    // etcd may lengthen `ttl` to its own minimum.
-    asio::awaitable<Answer<LeaseId>> grant_lease(milliseconds ttl, BootTime deadline);
+    // Changes no key, but fails as an update would.
+    asio::awaitable<Answer<void>> test_update(BootTime deadline);
+
+    // etcd may lengthen `ttl` to its own minimum. It chooses the ID, unless one is given.
+    asio::awaitable<Answer<LeaseId>> grant_lease(milliseconds ttl, BootTime deadline, LeaseId id = 0);
     // Proves nothing, because a deposed leader may answer it.
     asio::awaitable<void> keep_alive(LeaseId lease, BootTime deadline);
 

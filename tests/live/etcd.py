@@ -38,14 +38,17 @@ class Member:
     def __init__(self, etcd, number, address):
         self.etcd, self.name, self.address = etcd, f"e{number}", address
         self.url, self.peer_url = f"{etcd.scheme}://{address}:2379", f"http://{address}:2380"
+        self.advertised_url = "http://localhost:2380" if etcd.is_standalone else self.peer_url
         self.data, self.process = etcd.base / self.name, None
 
+    def identity(self):
+        peers = ",".join(f"{member.name}={member.advertised_url}" for member in self.etcd.members)
+        return [f"--name={self.name}", f"--data-dir={self.data}", f"--initial-cluster={peers}",
+                f"--initial-advertise-peer-urls={self.advertised_url}"]
+
     def start(self):
-        peers = ",".join(f"{member.name}={member.peer_url}" for member in self.etcd.members)
-        command = ["etcd", f"--name={self.name}", f"--data-dir={self.data}", f"--initial-cluster={peers}",
-                   f"--listen-client-urls={self.url}", f"--advertise-client-urls={self.url}",
-                   f"--listen-peer-urls={self.peer_url}", f"--initial-advertise-peer-urls={self.peer_url}",
-                   *self.etcd.server_options]
+        command = ["etcd", *self.identity(), f"--listen-client-urls={self.url}", f"--advertise-client-urls={self.url}",
+                   f"--listen-peer-urls={self.peer_url}", *self.etcd.server_options]
         with open(self.etcd.base / f"{self.name}.log", "ab") as log:
             self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", *self.etcd.enter, *command],
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/")
@@ -72,6 +75,7 @@ class Etcd:
         self.enter = ["nsenter", f"--net=/run/netns/{netns}"] if netns else []
         self.scheme = "https" if secure else "http"
         self.server_options, self.client_options = [], []
+        self.is_standalone = len(addresses) == 1  # then with the default peer URL, and so always the same cluster ID
         self.members = [Member(self, number, address) for number, address in enumerate(addresses, 1)]
         self.urls = ",".join(member.url for member in self.members)
         living.append(self)
@@ -135,6 +139,15 @@ class Etcd:
         self.kill()
         for member in self.members:
             shutil.rmtree(member.data)
+
+    def save(self):
+        self.ctl("snapshot", "save", self.base / "snapshot", members=self.members[:1]).expect(0)
+
+    def restore(self):
+        self.lose_data()
+        for member in self.members:
+            run("etcdctl", "snapshot", "restore", self.base / "snapshot", *member.identity()).expect(0)
+        self.start()
 
     def leader(self):
         def found():

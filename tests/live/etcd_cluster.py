@@ -10,7 +10,7 @@ from waiting import until
 class WithEtcd:
     etcd = own_etcd = None
 
-    def lease(self, node):
+    def own_votes(self, node):
         """{voter: whether its vote counts for this node}"""
         lease = self.agent_view(node).get("lease") or {"votes": []}
         return {vote["voter"]: vote["held"] and (vote["valid_for_ms"] or 0) > 0 for vote in lease["votes"]}
@@ -21,8 +21,8 @@ class WithEtcd:
             seen = self.pgcm(node, "probe", "--json").json
             votes = {one["node"]: one.get("vote") or {} for one in seen["nodes"] + seen["witnesses"]}
             told = {name for name, vote in votes.items() if vote.get("holder") == node.name and not vote.get("ripens")}
-            return told == set(voters) == {name for name, counts in self.lease(node).items() if counts}
-        until(lambda: f"the votes {voters} count for {node.name}: {self.lease(node)}\n{node.log()[-2000:]}", counting)
+            return told == set(voters) == {name for name, counts in self.own_votes(node).items() if counts}
+        until(lambda: f"the votes {voters} count for {node.name}: {self.own_votes(node)}\n{node.log()[-2000:]}", counting)
 
     def remove(self):
         try:

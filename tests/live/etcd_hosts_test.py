@@ -163,7 +163,7 @@ class Manual(Procedures):
         (init,) = blocks(PAGE, "Create a cluster with etcd")
         self.enter(p2, [self.join_line(self.at_terminal(p1, init))])
         self.cluster.wait_votes(p1, "p1", "p2", "etcd")
-        self.assertRegex(p2.shell("sudo pgcm status --table").expect(0).out, r"etcd +witness +p1")
+        self.assertRegex(p2.shell("sudo pgcm status --table").expect(0).out, r"etcd +witness +accepting +p1")
         self.assertEqual(self.cluster.etcd.vote("orders")["node"], "p1")
 
         begin, end = blocks(PAGE, "Begin or end in a running cluster")

@@ -115,6 +115,18 @@ class AnotherEtcd(Scenario):
     def make_cluster(self):
         return LocalEtcdCluster().set_up()
 
+    def test_an_agent_whose_file_demands_tls_refuses_plain_endpoints(self):
+        cluster, primary = self.cluster, self.cluster.healthy()
+        standby, = (node for node in cluster if node is not primary)
+        cluster.pgcm(primary, "config", "unset", "lease.etcd").expect(0)
+        text = standby.toml.read_text()
+        cluster.configure({"lease.ca": '"/etc/ssl/certs/ca-certificates.crt"'}, [standby])
+        cluster.pgcm(primary, "config", "set", f"lease.etcd={cluster.etcd.urls}").expect(5)
+        self.assertIn("does not use TLS", standby.log())
+
+        standby.toml.write_text(text)
+        cluster.pgcm(primary, "config", "set", f"lease.etcd={cluster.etcd.urls}").expect(0)
+
     def test_the_cluster_moves_by_way_of_its_own_locks(self):
         cluster, primary = self.cluster, self.cluster.healthy()
         other = Etcd.on_loopback(cluster.subnet, first=111, size=1)

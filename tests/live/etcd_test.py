@@ -40,6 +40,15 @@ class BadInput(Scenario):
         self.refuse({"--etcd": first.peer_url, **plain}, 5, "use a client URL")
         self.refuse({"--etcd": f"http://{first.address}", **plain}, 5, "https://?")
 
+    def test_two_servers_that_each_run_alone(self):
+        servers = [Etcd.on_loopback(self.cluster.subnet, first=first, size=1) for first in (111, 112)]
+        for server in servers:
+            self.addCleanup(server.remove)
+        ids = {server.ctl("get", "/", "--write-out=json").json["header"]["cluster_id"] for server in servers}
+        self.assertEqual(len(ids), 1)
+        plain = dict.fromkeys(("--etcd-ca", "--etcd-cert", "--etcd-key"))
+        self.refuse({"--etcd": ",".join(server.urls for server in servers), **plain}, 2, "different etcd clusters")
+
     def test_a_member_that_hangs(self):
         member = self.cluster.etcd.members[2]
         self.addCleanup(member.thaw)
@@ -197,9 +206,21 @@ class Operation(EtcdScenario):
         options = self.etcd.server_options
         set_password(15)
         self.etcd.ctl("del", "/pgcm/main/vote/etcd").expect(0)
-        until(lambda: f"the vote of etcd: {self.cluster.lease(self.primary)}",
-              lambda: self.etcd.vote().get("node") == self.primary.name and self.cluster.lease(self.primary)["etcd"])
+        until(lambda: f"the vote of etcd: {self.cluster.own_votes(self.primary)}",
+              lambda: self.etcd.vote().get("node") == self.primary.name and self.cluster.own_votes(self.primary)["etcd"])
         set_password(10)
+
+    def test_the_agents_log_in_again_after_a_restore(self):
+        self.etcd.save()
+        for _ in range(40):  # each advances the Raft index, which is part of the next token
+            self.etcd.ctl("put", "/filler", "x").expect(0)
+        self.etcd.ctl("user", "passwd", "pgcm", "--interactive=false", stdin=self.etcd.password + "\n").expect(0)
+        self.etcd.ctl("del", "/pgcm/main/vote/etcd").expect(0)
+        self.cluster.wait_votes(self.primary, "p1", "p2", "etcd")
+
+        self.etcd.restore()
+        # No etcdctl from here on: its logins would advance the index too.
+        until(lambda: f"a new vote\n{self.primary.log()[-1500:]}", lambda: self.cluster.own_votes(self.primary)["etcd"])
 
     def test_status_needs_no_particular_member(self):
         first = self.etcd.members[0]
@@ -261,12 +282,28 @@ class ThreeNodes(EtcdScenario):
         self.cluster.wait_votes(survivor, survivor.name, "etcd", "etcd-2")
         self.cluster.start_agents(*lost)
 
-    def test_3_etcd_loses_a_vote_with_a_node(self):
+    def test_3_etcd_loses_a_vote_with_a_node_even_while_it_is_down(self):
         leaving = next(node for node in self.standbys if node.name != "p1")
         server = self.primary.postmaster()
+        self.etcd.kill()
         self.cluster.pgcm(self.primary, "remove", leaving.name, "--yes", seconds=120).expect(0)
+        self.etcd.start()
         self.cluster.forget(leaving)
         self.cluster.wait_votes(self.primary, *self.cluster.nodes, "etcd")
+        self.assertEqual((self.cluster.healthy(), self.primary.postmaster()), (self.primary, server))
+
+
+class LastNode(EtcdScenario):
+    def make_cluster(self):
+        return LocalEtcdCluster().set_up(3, durability="relaxed")
+
+    def test_it_removes_two_lost_nodes(self):
+        server = self.primary.postmaster()
+        for node in self.standbys:
+            self.cluster.lose_host(node)
+        for node in self.standbys:
+            self.cluster.pgcm(self.primary, "remove", node.name, "--yes", seconds=120).expect(0)
+            self.cluster.forget(node)
         self.assertEqual((self.cluster.healthy(), self.primary.postmaster()), (self.primary, server))
 
 

@@ -10,7 +10,8 @@ using failover::EtcdKey;
 using failover::EtcdVote;
 
 void fill_in(failover::VoterAnswer& answer, World& world, const Server& server) {
-    answer.clock = std::chrono::floor<std::chrono::seconds>(wall_of(world, server.number));
+    if (server.number == world.nodes())
+        answer.clock = std::chrono::floor<std::chrono::seconds>(wall_of(world, server.number));
     answer.members = world.witness_records[server.number];
 }
 
