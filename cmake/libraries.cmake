@@ -11,6 +11,9 @@ else()
     find_package(tl-expected REQUIRED)
     find_package(CLI11 REQUIRED)
     pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
+    # Only `config import` uses yaml-cpp, and a shared library would be loaded at every start.
+    pkg_check_modules(YAML REQUIRED yaml-cpp)
+    find_library(YAML_LIBRARY NAMES libyaml-cpp.a yaml-cpp REQUIRED)
     find_path(BOOST_INCLUDE boost/asio/awaitable.hpp REQUIRED)
 endif()
 

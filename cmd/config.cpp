@@ -5,11 +5,13 @@
 
 #include "config/init.hpp"
 #include "config/load.hpp"
+#include "config/patroni/import.hpp"
 #include "config/subcommands.hpp"
 #include "config_set.hpp"
 #include "exit.hpp"
 #include "input.hpp"
 #include "options.hpp"
+#include "os/files.hpp"
 #include "os/host.hpp"
 #include "os/user.hpp"
 #include "preflight/checkup.hpp"
@@ -49,11 +51,32 @@ Result<int> show(const Options& options) {
     return print(options.json ? config::show_json(*config) : remark + config::show_with_sources(*config, comments));
 }
 
-Result<int> import(const std::string& path, const Options& options) {
+Result<config::Imported> convert(const std::vector<std::string>& paths) {
+    namespace patroni = config::patroni;
+    if (std::ranges::count(paths, "-") > 1)
+        return fail(ErrorCode::usage, "standard input can be read only once", "save the other input to a file");
+
     constexpr std::size_t max_megabytes = 1;
-    const auto text = read_text(path, max_megabytes);
-    if (!text) return fail(text.error());
-    const auto imported = config::import_ini(*text, path);
+    std::vector<patroni::InputFile> files;
+    for (const auto& path : paths) {
+        auto text = read_text(path, max_megabytes);
+        if (!text) return fail(text.error());
+        files.push_back({input_name(path), std::move(*text)});
+    }
+    if (files.size() == 1 && !patroni::is_patroni_file(files.front()))
+        return config::import_ini(files.front().text, paths.front());
+    if (const auto other = std::ranges::find_if_not(files, patroni::is_patroni_file); other != files.end())
+        return fail(ErrorCode::usage, other->name + " is neither YAML nor JSON",
+                    "specify one config.ini, or only files of Patroni");
+
+    patroni::ImportingHost host{config::host_identity().hostname};
+    if (const auto postgres = account_of("postgres"))  // empty for that user itself
+        host.postgres_home = *postgres ? (*postgres)->home : environment("HOME").value_or(host.postgres_home);
+    return patroni::import_files(files, host);
+}
+
+Result<int> import(const std::vector<std::string>& paths, const Options& options) {
+    const auto imported = convert(paths);
     if (!imported) return fail(imported.error());
     if (!options.quiet)
         for (const auto& warning : imported->warnings) std::cerr << "pgcm: warning: " << warning << "\n";
@@ -93,7 +116,7 @@ Command add_config(CLI::App& app, Options& options) {
     auto* shows = command->add_subcommand("show", "Print the effective configuration and its sources, secrets masked");
     const auto sets = add_config_set(*command, options);
     const auto unsets = add_config_unset(*command, options);
-    auto* imports = command->add_subcommand("import", "Print a pgClusterMonitor config.ini as TOML");
+    auto* imports = command->add_subcommand("import", "Convert the configuration of Patroni or pgClusterMonitor");
     auto* inits = command->add_subcommand("init", "Print a configuration for the cluster that already runs");
     const auto haproxy = add_config_haproxy(*command, options);
     const auto pgbouncer = add_config_pgbouncer(*command, options);
@@ -103,8 +126,10 @@ Command add_config(CLI::App& app, Options& options) {
     auto conninfo = std::make_shared<std::string>();
     inits->add_option("CONNINFO", *conninfo, "Connection string of the local server; libpq's defaults apply")
         ->type_name("");
-    auto path = std::make_shared<std::string>();
-    imports->add_option("FILE", *path, "The config.ini; - is standard input")->required()->type_name("");
+    auto paths = std::make_shared<std::vector<std::string>>();
+    imports->add_option("FILE", *paths, "Patroni's files, or a config.ini; - is standard input")
+        ->required()
+        ->type_name("");
     return {command, [=, &options]() -> Result<int> {
                 if (checks->parsed()) return check(*offline, options);
                 if (shows->parsed()) return show(options);
@@ -112,7 +137,7 @@ Command add_config(CLI::App& app, Options& options) {
                 if (unsets.app->parsed()) return unsets.run();
                 if (haproxy.app->parsed()) return haproxy.run();
                 if (pgbouncer.app->parsed()) return pgbouncer.run();
-                if (imports->parsed()) return import(*path, options);
+                if (imports->parsed()) return import(*paths, options);
                 if (inits->parsed()) return init(*conninfo, options);
                 return fail(
                     ErrorCode::usage, "pgcm config requires a subcommand",

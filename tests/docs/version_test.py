@@ -16,6 +16,7 @@ LIBRARIES = {
     "spdlog": ("spdlog", "libspdlog-dev"),
     "tl-expected": ("tl-expected", "libexpected-dev"),
     "toml++": ("toml++", "libtomlplusplus-dev"),
+    "YAML": ("yaml-cpp", "libyaml-cpp-dev"),
 }
 
 
