@@ -159,7 +159,7 @@ complete -c pgcm -n '__pgcm_at serve' -l listen -x -d 'Listen here; may be repea
 
 complete -c pgcm -n '__pgcm_needs_part config' -a check -d 'Examine the file, this host and all servers'
 complete -c pgcm -n '__pgcm_needs_part config' -a show -d 'Print the effective configuration, secrets masked'
-complete -c pgcm -n '__pgcm_needs_part config' -a import -d 'Print a pgClusterMonitor config.ini as TOML'
+complete -c pgcm -n '__pgcm_needs_part config' -a import -d 'Convert the configuration of Patroni or pgClusterMonitor'
 complete -c pgcm -n '__pgcm_at config check' -l offline -d 'Check the file and this host, without connecting'
 complete -c pgcm -n '__pgcm_needs_part config' -a init -d 'Print a configuration for the cluster that already runs'
 complete -c pgcm -n '__pgcm_at config import' -F
