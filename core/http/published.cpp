@@ -66,6 +66,23 @@ const Observation* LocalStatus::local() const {
     return node->sqlstate == login_unanswered ? nullptr : node;
 }
 
+namespace {
+
+// An agent that finds a running primary waits lease.ttl for its locks to count, longer than load balancers wait before
+// they disconnect all clients. Meanwhile no other node can get the lease, and one that still had it would be a primary.
+bool is_undisputed_primary(const TurnSnapshot& seen, const Observation& local, BootTime now) {
+    const auto& lease = seen.view.lease;
+    if (!lease || lease->valid_until || lease->slept || lease->higher_term != 0) return false;
+
+    const bool withholds_lease = lease->withheld_until > now;
+    const bool is_fenced = std::ranges::count(seen.decision.actions, ActionKind::fence, &Action::kind) > 0;
+    return withholds_lease && !is_fenced && std::ranges::all_of(seen.view.nodes, [&](const Observation& node) {
+               return &node == &local || (node.reach == Reach::accepting && node.role == Role::standby);
+           });
+}
+
+}  // namespace
+
 std::optional<nanoseconds> LocalStatus::lease_left() const {
     if (!fresh()) return std::nullopt;
     const auto& lease = snapshot_->seen().view.lease;
@@ -77,7 +94,7 @@ bool LocalStatus::leads() const {
     const auto* node = local();
     if (node == nullptr || node->role != Role::primary) return false;
     const auto& seen = snapshot_->seen();
-    if (seen.leased) return lease_left().has_value();
+    if (seen.leased) return lease_left().has_value() || is_undisputed_primary(seen, *node, now_);
     return std::ranges::all_of(output::primaries_of(seen.view), [&](const Observation* other) {
         return other == node || (node->timeline && other->timeline && *node->timeline > *other->timeline);
     });

@@ -158,6 +158,27 @@ TEST(Health, nobody_is_primary_without_a_lease_where_there_is_one) {
     EXPECT_EQ(check("/primary", seen), 503);
 }
 
+TEST(Health, a_running_primary_stays_healthy_while_its_new_locks_do_not_count_yet) {
+    TurnSnapshot waiting = sample();
+    waiting.leased = true;
+    waiting.view.lease.emplace().withheld_until = BootTime(108s);
+    EXPECT_EQ(check("/primary", waiting), 200);
+
+    const auto check_after = [&](const auto& change) {
+        auto seen = waiting;
+        change(seen, *seen.view.lease);
+        return check("/primary", seen);
+    };
+    EXPECT_EQ(check_after([](auto&, auto& lease) { lease.withheld_until = soon; }), 503);
+    EXPECT_EQ(check_after([](auto&, auto& lease) { lease.valid_until = soon; }), 503);
+    EXPECT_EQ(check_after([](auto&, auto& lease) { lease.slept = true; }), 503);
+    EXPECT_EQ(check_after([](auto&, auto& lease) { lease.higher_term = 9; }), 503);
+    EXPECT_EQ(check_after([](auto& seen, auto&) { seen.view.nodes[1].role = Role::primary; }), 503);
+    EXPECT_EQ(check_after([](auto& seen, auto&) { seen.view.nodes[1].reach = Reach::refused; }), 503);
+    EXPECT_EQ(check_after([](auto& seen, auto&) { seen.decision.actions.emplace_back().kind = ActionKind::fence; }),
+              503);
+}
+
 TEST(Health, of_two_primaries_only_the_one_on_the_higher_timeline_counts) {
     TurnSnapshot seen = sample();
     seen.view.nodes[1] = test::node("p2", Role::primary, 0x6000);
