@@ -8,6 +8,7 @@
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/invitation.hpp"
 #include "bootstrap/other_clusters.hpp"
+#include "bootstrap/patroni.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
 #include "config/instance.hpp"
@@ -66,7 +67,7 @@ class Init {
         run_steps();
         auto done = steps_->finish();
         if (done) done->join_line = join_line_;
-        if (done && !request_.dry_run) done->guarantee = guarantee();
+        if (done && !request_.dry_run && !under_patroni_) done->guarantee = guarantee();
         return done;
     }
 
@@ -94,6 +95,7 @@ class Init {
             return keeps_configuration_ ? "kept the existing file" : steps.write_configuration(toml_);
         });
         steps.step("invite", fmt::format("allow hosts to join for {}", invited_for), [&] { return invite(); });
+        if (under_patroni_) return prepare_takeover(steps, server_, request_.instance);
         // An agent checks only at its start whether it has to maintain pg_hba.conf.
         steps.start_agent(keeps_configuration_ && !state_.knows_invitations);
     }
@@ -213,11 +215,7 @@ class Init {
         }
         if (request_.dry_run) return {};
 
-        // Two tools that both promote standbys would create two primaries.
-        if (!state_.other_failover_tool.empty())
-            return fail(ErrorCode::refused,
-                        "another failover tool is connected to the server: " + state_.other_failover_tool,
-                        "stop it on all hosts first");
+        if (auto alone = check_other_failover_tool(); !alone) return alone;
         // The server would neither reload such a file nor start with it.
         if (!state_.hba_error.empty())
             return fail(ErrorCode::refused, "pg_hba.conf is invalid at " + state_.hba_error, "correct that line");
@@ -226,6 +224,21 @@ class Init {
                         "setting " + words_of(settings_) + " requires a restart, and clients are connected",
                         "use --restart to restart the server and disconnect its clients");
         return plan_roles(server_, hosts_of(config_)).map([&](const RolePlan& plan) { roles_ = plan; });
+    }
+
+    // Two tools that both promote standbys would create two primaries.
+    Result<void> check_other_failover_tool() {
+        if (state_.other_failover_tool.empty()) return {};
+        const auto patroni = keeps_configuration_ ? runs_under_paused_patroni(server_) : false;
+        if (!patroni) return fail(patroni.error());
+        under_patroni_ = *patroni;
+        if (under_patroni_) return {};
+
+        return fail(ErrorCode::refused,
+                    "another failover tool is connected to the server: " + state_.other_failover_tool,
+                    state_.other_failover_tool.starts_with("Patroni")
+                        ? "stopping Patroni stops the server; follow /usr/share/doc/pgcm/docs/from-patroni.md"
+                        : "stop it on all hosts first");
     }
 
     Result<void> plan_configuration() {
@@ -387,6 +400,7 @@ class Init {
     std::string address_, toml_, join_line_;
     config::Config config_;  // what toml_ means
     bool keeps_configuration_ = false;
+    bool under_patroni_ = false;
     std::vector<Setting> settings_;
     RolePlan roles_;
     std::optional<HostSteps> steps_;

@@ -12,6 +12,7 @@
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/inviting_cluster.hpp"
 #include "bootstrap/other_clusters.hpp"
+#include "bootstrap/patroni.hpp"
 #include "bootstrap/programs.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
@@ -63,6 +64,7 @@ class Join {
         if (ready) ready = check_name_and_address();
         if (ready) ready = locate_server();
         if (ready && server_.exists) ready = check_existing_server();
+        if (ready) ready = check_patroni();
         if (ready) ready = check_required_files();
         if (ready) ready = plan_configuration();
         if (ready && !request_.instance.empty()) ready = others_.check_ports_are_free(config_, address_);
@@ -73,9 +75,12 @@ class Join {
         if (!request_.dry_run) enter_server_scope(request_.instance);
         steps_.emplace(request_, "join", server_, config_);
         prepare_host();
-        become_member();
+        if (under_patroni_)
+            await_takeover();
+        else
+            become_member();
         auto done = steps_->finish();
-        if (done && !request_.dry_run) done->guarantee = guarantee();
+        if (done && !request_.dry_run && !under_patroni_) done->guarantee = guarantee();
         return done;
     }
 
@@ -132,7 +137,27 @@ class Join {
         steps.step("member_logins", "test the logins on the other members", [&] { return test_members(); });
     }
 
+    // The configuration lists this node already, and it streams.
+    void await_takeover() {
+        steps_->step("logins", "test the logins of pgcm and replicator", [&] {
+            return server::with_detail(test_local_logins(server_, *config_.find(*config_.local), address_), "");
+        });
+        prepare_takeover(*steps_, server_, request_.instance);
+    }
+
     // --- checks, which change nothing
+
+    Result<void> check_patroni() {
+        const auto patroni = runs_under_paused_patroni(server_);
+        if (!patroni) return fail(patroni.error());
+        under_patroni_ = *patroni;
+        if (!under_patroni_ || (is_standby_ && listed_node() != nullptr)) return {};
+        return fail(
+            ErrorCode::refused,
+            fmt::format("Patroni runs the local server, and the cluster's configuration has no standby {}", name_),
+            "specify Patroni's name for this node with --name NAME, or import the list of all members on the "
+            "primary and run pgcm init --adopt again");
+    }
 
     const config::Node* listed_node() const {
         const auto name = NodeName::make(name_);
@@ -412,7 +437,8 @@ class Join {
     std::string toml_;
     config::Config config_;  // what toml_ means
     agent::HbaBlock hba_block_;
-    bool is_standby_ = false;         // of this cluster already
+    bool is_standby_ = false;  // of this cluster already
+    bool under_patroni_ = false;
     bool has_default_files_ = false;  // which need no backup
     std::optional<HostSteps> steps_;
 };

@@ -134,7 +134,8 @@ asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& cha
     const auto& running = row.at(2);
     if (row.at(3) == "command line")
         co_return fail(ErrorCode::refused, operation + "the server's command line overrides it",
-                       "remove it from the command that starts the server");
+                       "remove it from the command that starts the server; if Patroni has started it, first run: pgcm "
+                       "restart --rolling");
 
     const Parameter before{change.name, in_auto_conf.value_or("")};
     const bool needs_empty_list = is_empty_library_list(change) || (in_auto_conf && is_empty_library_list(before));

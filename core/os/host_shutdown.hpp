@@ -25,4 +25,8 @@ std::vector<ServedDirectory> servers_of_service(const std::string& instance);
 // systemd or D-Bus; without the last two there are no such sessions.
 void enter_server_scope(const std::string& instance);
 
+// Moves a running postmaster into such a scope; the children that it has already stay behind. Returns whether it is in
+// one.
+bool move_to_server_scope(const std::string& instance, int postmaster);
+
 }  // namespace pgcm

@@ -46,9 +46,9 @@ bool is_server_scope(const std::string& group, const std::string& instance) {
 // A name, a D-Bus signature and the value, as busctl(1) takes them.
 using UnitProperty = std::vector<std::string>;
 
-// Asks systemd for a new scope that holds this process: StartTransientUnit in org.freedesktop.systemd1(5).
-bool start_scope(const std::string& instance, std::vector<UnitProperty> properties) {
-    properties.push_back({"PIDs", "au", "1", std::to_string(::getpid())});
+// Asks systemd for a new scope that holds a process: StartTransientUnit in org.freedesktop.systemd1(5).
+bool start_scope(const std::string& instance, int pid, std::vector<UnitProperty> properties) {
+    properties.push_back({"PIDs", "au", "1", std::to_string(pid)});
     properties.push_back({"Description", "s", "PostgreSQL server started by pgcm"});
     properties.push_back({"TasksMax", "t", std::to_string(UINT64_MAX)});
     // Units stop in reverse order: first pgcm-watch.service, which stops the server, then the scope, then the network.
@@ -69,6 +69,24 @@ bool start_scope(const std::string& instance, std::vector<UnitProperty> properti
 
     const auto outcome = wait_for(call);
     return outcome && outcome->ok();
+}
+
+bool move_to_scope(const std::string& instance, int pid, const std::vector<UnitProperty>& properties) {
+    const auto first_process = read_file("/proc/1/comm");
+    const bool under_systemd = first_process && *first_process == "systemd\n";
+    if (!is_superuser() || !under_systemd) return false;
+
+    // Older versions of systemd reject OOMPolicy for a scope; they do not stop it after an OOM kill either.
+    auto with_policy = properties;
+    with_policy.push_back({"OOMPolicy", "s", "continue"});
+    if (!start_scope(instance, pid, with_policy) && !start_scope(instance, pid, properties)) return false;
+
+    // systemd moves the process after it has answered.
+    const auto has_moved = [&] { return is_server_scope(control_group(fmt::format("/proc/{}", pid)), instance); };
+    const SystemClock clock;
+    const auto deadline = clock.now() + systemd_timeout;
+    while (!has_moved() && clock.now() < deadline) std::this_thread::sleep_for(5ms);
+    return has_moved();
 }
 
 }  // namespace
@@ -108,18 +126,18 @@ std::vector<ServedDirectory> servers_of_service(const std::string& instance) {
 }
 
 void enter_server_scope(const std::string& instance) {
-    const auto first_process = read_file("/proc/1/comm");
-    const bool under_systemd = first_process && *first_process == "systemd\n";
-    if (!is_superuser() || !under_systemd) return;
+    (void)move_to_scope(instance, ::getpid(), {});
+}
 
-    // Older versions of systemd reject OOMPolicy for a scope; they do not stop it after an OOM kill either.
-    if (!start_scope(instance, {{"OOMPolicy", "s", "continue"}}) && !start_scope(instance, {})) return;
+bool move_to_server_scope(const std::string& instance, int postmaster) {
+    const auto group = control_group(fmt::format("/proc/{}", postmaster));
+    if (is_server_scope(group, instance)) return true;
 
-    // systemd moves the process after it has answered.
-    const SystemClock clock;
-    const auto deadline = clock.now() + systemd_timeout;
-    while (!is_server_scope(control_group("/proc/self"), instance) && clock.now() < deadline)
-        std::this_thread::sleep_for(5ms);
+    // If its former service runs again at a shutdown, that one must stop the server before the scope is ended.
+    const auto unit = group.substr(group.rfind('/') + 1);
+    std::vector<UnitProperty> order;
+    if (unit.ends_with(".service")) order.push_back({"Before", "as", "1", unit});
+    return postmaster > 0 && move_to_scope(instance, postmaster, order);
 }
 
 }  // namespace pgcm

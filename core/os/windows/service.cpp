@@ -184,6 +184,10 @@ std::vector<ServedDirectory> servers_of_service(const std::string& /*instance*/)
 }
 void enter_server_scope(const std::string& /*instance*/) {}
 
+bool move_to_server_scope(const std::string& /*instance*/, int /*postmaster*/) {
+    return false;
+}
+
 // --- os/service_manager.hpp
 
 void tell_ready() {
