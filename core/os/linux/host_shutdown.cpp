@@ -27,7 +27,9 @@ std::string control_group(const std::filesystem::path& process) {
     for (std::string line; std::getline(file, line);) {
         const bool of_systemd = line.starts_with("0::") || line.find(":name=systemd:") != std::string::npos;
         const auto path = line.find('/');
-        if (of_systemd && path != std::string::npos) return line.substr(path);
+        // A container on a host with both versions also lists the one that its systemd does not use. All processes are
+        // in the root of that one, and would pass for members of one unit.
+        if (of_systemd && path != std::string::npos && line.substr(path) != "/") return line.substr(path);
     }
     return {};
 }
