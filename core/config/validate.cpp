@@ -439,6 +439,10 @@ void validate_server(Reader& reader, Config& config) {
 
 }  // namespace
 
+void validate_serve_section(Reader& reader, const Serve& serve) {
+    validate_serve(reader, serve);
+}
+
 void validate(Reader& reader, Config& config, const HostIdentity& around) {
     validate_members(reader, config, around);
     validate_poolers(reader, config.poolers);

@@ -7,5 +7,7 @@ namespace pgcm::config {
 
 // Finds the local node, too. What is wrong goes to the reader.
 void validate(Reader& reader, Config& config, const HostIdentity& around);
+// Only [serve], for a file that describes no cluster.
+void validate_serve_section(Reader& reader, const Serve& serve);
 
 }  // namespace pgcm::config
