@@ -4,6 +4,7 @@
 
 #include <initializer_list>
 
+#include "output/fleet.hpp"
 #include "output/summary.hpp"
 
 namespace pgcm::output {
@@ -29,22 +30,33 @@ std::string escaped(std::string_view text) {
 
 class Writer {
   public:
+    Writer() = default;
     explicit Writer(const View& view)
         : always_(fmt::format("scope=\"{}\",name=\"{}\"", escaped(view.cluster),
                               view.local ? escaped(view.local->str()) : "")) {}
-    std::string take() { return std::move(text_); }
+    // For the samples from here on.
+    void set_cluster(const FleetRow& row) {
+        always_ = fmt::format(R"(cluster="{}",scope="{}")", escaped(row.name), escaped(row.cluster));
+    }
+    std::string take() const {
+        std::string text;
+        for (const auto& family : families_) text += family.text;
+        return text;
+    }
 
-    // All samples of one name follow it.
+    // The samples that follow belong to this name. The format wants them in one group, also those of several clusters.
     void begin(std::string_view name, std::string_view kind, std::string_view help) {
-        name_ = name;
-        fmt::format_to(std::back_inserter(text_), "# HELP {} {}\n# TYPE {} {}\n", name, help, name, kind);
+        current_ = static_cast<std::size_t>(std::ranges::find(families_, name, &Family::name) - families_.begin());
+        if (current_ == families_.size())
+            families_.push_back({name, fmt::format("# HELP {} {}\n# TYPE {} {}\n", name, help, name, kind)});
     }
     template <class T>
     void sample(T value, Labels labels = {}, std::string_view suffix = "") {
-        fmt::format_to(std::back_inserter(text_), "{}{}{{{}", name_, suffix, always_);
-        for (const auto& [key, text] : labels)
-            fmt::format_to(std::back_inserter(text_), ",{}=\"{}\"", key, escaped(text));
-        fmt::format_to(std::back_inserter(text_), "}} {}\n", value);
+        auto& family = families_[current_];
+        const auto out = std::back_inserter(family.text);
+        fmt::format_to(out, "{}{}{{{}", family.name, suffix, always_);
+        for (const auto& [key, text] : labels) fmt::format_to(out, ",{}=\"{}\"", key, escaped(text));
+        fmt::format_to(out, "}} {}\n", value);
     }
     template <class T>
     void gauge(std::string_view name, std::string_view help, T value) {
@@ -57,7 +69,13 @@ class Writer {
     }
 
   private:
-    std::string always_, text_, name_;
+    struct Family {
+        std::string_view name;  // a literal
+        std::string text;
+    };
+    std::string always_;
+    std::vector<Family> families_;
+    std::size_t current_ = 0;
 };
 
 std::optional<std::uint64_t> number_of(const std::optional<Lsn>& lsn) {
@@ -186,6 +204,21 @@ std::string metrics(const View& view, const Alerts& alerts, Verdict verdict, con
         put_lease(out, view, figures);
     }
     put_agent(out, figures);
+    return out.take();
+}
+
+std::string fleet_metrics(const Fleet& fleet) {
+    Writer out;
+    for (const auto& row : fleet) {
+        out.set_cluster(row);
+        out.begin("pgcm_cluster_state", "gauge", "1 for the state of the cluster's row, 0 for the others.");
+        for (const auto& [state, name] : enum_names<ClusterState>)
+            out.sample(int{state == row.state()}, {{"state", name}});
+        out.gauge("pgcm_fresh", "1 while the cluster has a current probe result.", int{row.probed != nullptr});
+        if (!row.probed) continue;
+        put_cluster(out, row.probed->view, row.probed->alerts, row.probed->verdict);
+        put_nodes(out, row.probed->view);
+    }
     return out.take();
 }
 
