@@ -10,6 +10,7 @@
 #include "commands/health_wait.hpp"
 #include "exit.hpp"
 #include "failover/alerts.hpp"
+#include "fleet.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
 #include "os/terminal.hpp"
@@ -233,6 +234,12 @@ Result<int> run(const StatusFlags& flags, const Options& options) {
         return fail(ErrorCode::usage, "--view and --watch cannot be used together", "omit --watch");
     if (flags.waits && (flags.saved || flags.watch))
         return fail(ErrorCode::usage, "--wait cannot be used with --view or --watch", "omit one of them");
+    if (const auto directory = options.configuration_directory(); directory && !flags.saved) {
+        if (flags.watch || flags.waits || flags.inventory || flags.plugin)
+            return fail(ErrorCode::usage, "--watch, --wait, --inventory and --plugin cannot be used with a directory",
+                        "specify one file with --config, or use --instance NAME");
+        return show_directory(*directory, options);
+    }
     if (flags.waits) return show_when_healthy(flags, options);
     if (flags.saved) {
         const auto saved = read_saved(*flags.saved, options);

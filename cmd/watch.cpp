@@ -1,5 +1,6 @@
 #include "agent/agent.hpp"
 #include "config/load.hpp"
+#include "fleet.hpp"
 #include "options.hpp"
 
 namespace pgcm::cmd {
@@ -48,7 +49,16 @@ Command add_serve(CLI::App& app, Options& options) {
         ->type_name("ADDRESS")
         ->expected(1)
         ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+    auto http_config = std::make_shared<std::optional<std::string>>();
+    command
+        ->add_option("--http-config", *http_config, "With a directory of configurations: take [serve] from this file")
+        ->type_name("FILE");
     return {command, [=, &options]() -> Result<int> {
+                if (const auto directory = options.configuration_directory())
+                    return serve_directory(*directory, *listen, *http_config, options);
+                if (*http_config)
+                    return fail(ErrorCode::usage, "--http-config needs a directory of configurations",
+                                "omit it, or specify a directory with --config");
                 auto config = options.configuration();
                 if (!config) return fail(config.error());
                 use_server_passwords(*config);

@@ -166,8 +166,8 @@ Response Connection::answer_to(const Parser& parser, Received received) {
                           message[http::field::authorization],
                           origin_.peer,
                           message[http::field::host]};
-    const Known known{snapshot.get(),           clients_.clock.now(), &clients_.recent,
-                      clients_.security->token, clients_.counted,     clients_.names};
+    const Known known{snapshot.get(),   clients_.clock.now(), &clients_.recent, clients_.security->token,
+                      clients_.counted, clients_.names,       clients_.fleet};
     Response response = answer(request, known);
     if (response.is_stream &&
         clients_.counted.streams >= std::min(clients_.limits.streams, clients_.limits.connections / 2))

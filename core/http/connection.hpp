@@ -24,6 +24,7 @@ struct Clients {
     Figures counted{};                                // connections: that are answered; bytes: of the copy that runs
     Recent recent{};
     Feed feed{};
+    const FleetBoard* fleet = nullptr;
 };
 
 class Connection {

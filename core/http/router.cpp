@@ -4,6 +4,7 @@
 #include <boost/algorithm/string/predicate.hpp>
 #include <cctype>
 
+#include "http/fleet.hpp"
 #include "http/page.hpp"
 #include "http/patroni.hpp"
 #include "output/json_fields.hpp"
@@ -18,6 +19,7 @@ using output::Json;
 
 constexpr std::string_view json_type = "application/json";
 constexpr std::string_view html_type = "text/html";
+constexpr std::string_view metrics_type = "text/plain; version=0.0.4; charset=utf-8";
 constexpr std::string_view allowed = "GET, HEAD, OPTIONS";
 
 struct Asked {
@@ -104,10 +106,7 @@ Response metrics(const Asked& asked) {
         figures.failovers = asked.known.recent->failovers();
         figures.last_outage = asked.known.recent->last_outage();
     }
-    return {200,
-            "text/plain; version=0.0.4; charset=utf-8",
-            output::metrics(seen.view, seen.alerts, seen.verdict, figures),
-            {}};
+    return {200, metrics_type, output::metrics(seen.view, seen.alerts, seen.verdict, figures), {}};
 }
 
 struct Route {
@@ -167,6 +166,23 @@ Response root(const Asked& asked) {
     return response;
 }
 
+// There are no health checks: no answer could hold for all clusters.
+Response route_fleet(const Asked& asked, std::string_view path) {
+    const auto& board = *asked.known.fleet;
+    if (path == "/heartbeat" || path == "/liveness") {
+        const bool alive = board.is_alive(asked.known.now);
+        return json(alive ? 200 : 503, {{"schema", "pgcm.heartbeat/1"}, {"alive", alive}});
+    }
+    if (path != "/" && path != "/status" && path != "/metrics")
+        return refusal(404, "unknown path; for a directory of clusters there are /, /status and /metrics");
+    if (auto refused = turned_away(asked)) return std::move(*refused);
+
+    const auto fleet = board.read(asked.known.now);
+    if (path == "/") return {200, "text/html; charset=utf-8", fleet_page(fleet), {}};
+    if (path == "/status") return {200, json_type, output::fleet_json(fleet, false) + '\n', {}};
+    return {200, metrics_type, output::fleet_metrics(fleet), {}};
+}
+
 // Printable ASCII without '#' (a fragment is never sent), each '%' followed by two hexadecimal digits.
 bool is_clean(std::string_view target) {
     const auto is_digit = [&](std::size_t i) {
@@ -204,11 +220,12 @@ Response route(const Request& request, const Known& known) {
         return response;
     }
     const Asked asked{request, known, LocalStatus(known.snapshot, known.now)};
+    if (const auto* const file = page_file(*path)) return {200, file->type, std::string(file->content), {}};
+    if (known.fleet != nullptr) return route_fleet(asked, *path);
     if (*path == "/") return root(asked);
     if (const int status = health_status(*path, request.target, asked.local_status); status != 0)
         return check(asked, *path, status);
     if (*path == "/heartbeat") return heartbeat(asked);
-    if (const auto* const file = page_file(*path)) return {200, file->type, std::string(file->content), {}};
     const auto* const found = std::ranges::find(routes, *path, &Route::path);
     if (found == routes.end()) return refusal(404, "unknown path; see pgcm-serve(1)");
     if (auto refused = turned_away(asked)) return std::move(*refused);

@@ -6,6 +6,8 @@
 
 namespace pgcm::http {
 
+class FleetBoard;
+
 // All of it may be absent, and lives during the call.
 struct Known {
     const Published* snapshot = nullptr;  // null until the first turn is over
@@ -14,6 +16,7 @@ struct Known {
     std::string_view token = {};              // serve.token
     Figures counted = {};                     // of the server: requests, connections, streams, the bytes of a copy
     std::span<const std::string> names = {};  // of this host, beside addresses and localhost
+    const FleetBoard* fleet = nullptr;        // in place of one cluster
 };
 
 struct Response {

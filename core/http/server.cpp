@@ -240,6 +240,7 @@ Result<void> HttpServer::start(const std::vector<std::string>& addresses, const 
     if (!security) return fail(std::move(security.error()));
     try {
         auto running = std::make_unique<Running>(Clients{publisher_, clock_, affordable(limits_), *security});
+        running->clients.fleet = fleet_;
         ListeningSockets sockets;
         for (const auto& address : addresses)
             if (auto opened = running->open(sockets, address, Beside::nobody); !opened) return opened;

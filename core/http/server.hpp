@@ -6,6 +6,8 @@
 
 namespace pgcm::http {
 
+class FleetBoard;
+
 class HttpServer {
   public:
     // Both must outlive the server; the clock is read on the server's thread.
@@ -13,6 +15,9 @@ class HttpServer {
     ~HttpServer();  // stops
     HttpServer(const HttpServer&) = delete;
     HttpServer& operator=(const HttpServer&) = delete;
+
+    // Answers from this board, which outlives the server, instead of the publisher. To be called before start().
+    void show_fleet(const FleetBoard& board) { fleet_ = &board; }
 
     // Listens on all of the addresses and passed sockets (see listener.hpp), or on none where there is an error: the
     // address, or the file, and what to do about it. To be called by one thread, and again only after stop().
@@ -35,6 +40,7 @@ class HttpServer {
     Publisher& publisher_;
     const Clock& clock_;
     Limits limits_;
+    const FleetBoard* fleet_ = nullptr;
     std::unique_ptr<Running> running_;
 };
 
