@@ -12,11 +12,10 @@ constexpr std::size_t longest_instance_name = 40;
 constexpr std::string_view instance_name_characters =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
 
-// $PGCM_CONFIG names the file of one cluster, and says nothing about the others.
-Environment without_config_variable(const Environment& variables) {
-    return [variables](const char* name) {
-        return std::string_view{name} == "PGCM_CONFIG" ? std::nullopt : variables(name);
-    };
+// Empty: the user has no home directory.
+std::string instance_file_of_user(const std::string& instance, const Environment& variables) {
+    const auto default_file = file_of_user(variables);
+    return default_file.empty() ? "" : parent_of(default_file) + "/" + instance + ".toml";
 }
 
 }  // namespace
@@ -35,14 +34,15 @@ Result<void> check_instance_name(const std::string& instance) {
 Result<std::string> find_instance_file(const std::string& instance, const Environment& variables,
                                        const std::string& system_folder) {
     const auto system_file = system_folder + "/" + instance + ".toml";
-    for (const auto& path : {instance_file_to_write(instance, variables), system_file})
-        if (pgcm::exists(path).value_or(true)) return path;
+    const auto own_file = instance_file_of_user(instance, variables);
+    if (!own_file.empty() && pgcm::exists(own_file).value_or(true)) return own_file;
+    if (pgcm::exists(system_file).value_or(true)) return system_file;
     return fail(ErrorCode::usage, fmt::format("this host has no instance {}: {} does not exist", instance, system_file),
                 "list the instances with: pgcm --config " + system_folder + " status");
 }
 
 std::string instance_file_to_write(const std::string& instance, const Environment& variables) {
-    return parent_of(file_to_write(std::nullopt, without_config_variable(variables))) + "/" + instance + ".toml";
+    return is_superuser() ? settings_folder() + "/" + instance + ".toml" : instance_file_of_user(instance, variables);
 }
 
 std::string instance_state_dir(const std::string& instance) {

@@ -24,13 +24,6 @@ std::string before_dot(const std::string& name) {
 
 constexpr std::size_t max_bytes = 1U << 20;
 
-// A relative XDG_CONFIG_HOME is invalid by the XDG Base Directory Specification, and would be the current folder.
-std::string file_of_user(const Environment& variables) {
-    if (const auto xdg = variables("XDG_CONFIG_HOME"); xdg && is_absolute(*xdg)) return *xdg + "/pgcm/pgcm.toml";
-    const auto home = variables("HOME");
-    return home && is_absolute(*home) ? *home + "/.config/pgcm/pgcm.toml" : "";
-}
-
 tl::unexpected<Error> cannot_read(const std::string& path, std::error_code error) {
     return fail(ErrorCode::usage, fmt::format("{}: cannot be read: {}", path, error.message()),
                 error == std::errc::permission_denied ? "run pgcm as a user who may read it"
@@ -38,6 +31,13 @@ tl::unexpected<Error> cannot_read(const std::string& path, std::error_code error
 }
 
 }  // namespace
+
+// A relative XDG_CONFIG_HOME is invalid by the XDG Base Directory Specification, and would be the current folder.
+std::string file_of_user(const Environment& variables) {
+    if (const auto xdg = variables("XDG_CONFIG_HOME"); xdg && is_absolute(*xdg)) return *xdg + "/pgcm/pgcm.toml";
+    const auto home = variables("HOME");
+    return home && is_absolute(*home) ? *home + "/.config/pgcm/pgcm.toml" : "";
+}
 
 Result<std::string> find_file(const std::optional<std::string>& given, const Environment& variables,
                               const std::string& system_file) {

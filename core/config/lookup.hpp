@@ -18,6 +18,9 @@ Result<std::string> find_file(const std::optional<std::string>& given, const Env
 // Where a new one belongs: in the place that was named, else where find_file() looks for the system's or the user's.
 std::string file_to_write(const std::optional<std::string>& given, const Environment& variables = environment);
 
+// The user's own pgcm.toml, which need not exist. Empty: the user has no home directory.
+std::string file_of_user(const Environment& variables);
+
 struct FileText {
     std::string text;
     bool others_may_read = false;  // mode & 0004 of a regular file
