@@ -1,9 +1,9 @@
 # Completion of pgcm for bash; needs nothing beside bash 4.
 
-# _pgcm_nodes PROGRAM FILE [FIRST END]: the names in the configuration, a line each; nothing where there is none.
+# _pgcm_nodes PROGRAM OPTION [FIRST END]: the names in the configuration, a line each; nothing where there is none.
 # They are those from the JSON key FIRST up to END. The order is nodes, witnesses, poolers, postgres.
 _pgcm_nodes() {
-    "$1" ${2:+--config "$2"} config show --json 2>/dev/null </dev/null |
+    "$1" ${2:+"$2"} config show --json 2>/dev/null </dev/null |
         sed -n -e '/^  "'"${3:-nodes}"'": /,/^  "'"${4:-witnesses}"'": /{s/^      "name": "\(.*\)",$/\1/;t name' -e 'b' -e ':name' \
             -e 's/\\\(["\\]\)/\1/g;p;}'
 }
@@ -16,6 +16,13 @@ _pgcm_offer() {
     done
 }
 
+_pgcm_instances() {
+    local file
+    for file in /etc/pgcm/*.toml "${XDG_CONFIG_HOME:-$HOME/.config}"/pgcm/*.toml; do
+        [[ -e $file && $file != */pgcm.toml ]] && basename "$file" .toml
+    done
+}
+
 # With -d as the second word, only directories.
 _pgcm_files() {
     local line
@@ -25,7 +32,7 @@ _pgcm_files() {
 
 _pgcm() {
     local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover pause resume sync-standby watch serve config history witness recover hba dsn pooler operation upgrade"
-    local global="-c --config --json --table -v --verbose -q --quiet --color --timeout -h --help -V --version"
+    local global="-c --config -I --instance --json --table -v --verbose -q --quiet --color --timeout -h --help -V --version"
     local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} command='' part='' config='' word i flags=''
     COMPREPLY=()
 
@@ -39,9 +46,11 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set)
+            -c | --config | -I | --instance | --http-port | --http-config | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
-                ((++i < COMP_CWORD)) && [[ $word == -c || $word == --config ]] && config=${COMP_WORDS[i]/#\~/$HOME}
+                ((++i < COMP_CWORD)) || continue
+                [[ $word == -c || $word == --config ]] && config=--config=${COMP_WORDS[i]/#\~/$HOME}
+                [[ $word == -I || $word == --instance ]] && config=--instance=${COMP_WORDS[i]}
                 ;;
             -* | =) ;;
             *) if [[ -z $command ]]; then command=$word; elif [[ -z $part ]]; then part=$word; fi ;;
@@ -49,7 +58,8 @@ _pgcm() {
     done
 
     case $prev in
-        -c | --config | --view | --replay | --journal | --export) _pgcm_files "$cur"; return ;;
+        -c | --config | --http-config | --view | --replay | --journal | --export) _pgcm_files "$cur"; return ;;
+        -I | --instance) _pgcm_offer "$cur" < <(_pgcm_instances); return ;;
         --pgdata | --output | --dir | --bin-dir) _pgcm_files "$cur" -d; return ;;
         --format) _pgcm_offer "$cur" < <(printf '%s\n' libpq uri jdbc); return ;;
         --color) _pgcm_offer "$cur" < <(printf '%s\n' auto always never); return ;;
@@ -57,12 +67,12 @@ _pgcm() {
         --durability) _pgcm_offer "$cur" < <(printf '%s\n' auto strict relaxed async); return ;;
         --to) [[ $command == upgrade ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
         --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position) return ;;
-        --dbname | --user | --bind | --database | --at | --set) return ;;
+        --dbname | --user | --bind | --database | --at | --set | --http-port) return ;;
     esac
 
     if [[ $cur == -* ]]; then
         case $command in
-            init) flags="--cluster --address --name --pgdata --adopt --restart --durability -n --dry-run -y --yes" ;;
+            init) flags="--cluster --http-port --address --name --pgdata --adopt --restart --durability -n --dry-run -y --yes" ;;
             join) flags="--address --name --pgdata -n --dry-run" ;;
             alter) flags="-n --dry-run" ;;
             remove | rebuild | recover) flags="-n --dry-run -y --yes" ;;
@@ -79,7 +89,7 @@ _pgcm() {
             resume) flags="-n --dry-run" ;;
             sync-standby) flags="-n --dry-run" ;;
             watch) flags="--once -n --dry-run" ;;
-            serve) flags="--listen" ;;
+            serve) flags="--listen --http-config" ;;
             history) flags="--since --explain --story --export --journal" ;;
             dsn) flags="--format --readers --pooler --dbname --user" ;;
             operation) flags="--wait --cancel -n --dry-run" ;;

@@ -10,7 +10,7 @@ function __pgcm_words
         end
         switch $token
             case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --pgdata --durability --position \
-                --format --dbname --user --bind --output --dir --database --at --bin-dir --set
+                --format --dbname --user --bind --output --dir --database --at --bin-dir --set -I --instance --http-port --http-config
                 set value yes
             case '-*'
             case '*'
@@ -46,9 +46,9 @@ function __pgcm_nodes
     set -l file
     for i in (seq 2 (count $tokens))
         switch $tokens[$i]
-            case -c --config
-                set file --config $tokens[(math $i + 1)]
-            case '--config=*'
+            case -c --config -I --instance
+                set file $tokens[$i] $tokens[(math $i + 1)]
+            case '--config=*' '--instance=*'
                 set file $tokens[$i]
         end
     end
@@ -57,9 +57,18 @@ function __pgcm_nodes
             -e 's/\\\\\(["\\\\]\)/\1/g;p;}'
 end
 
+function __pgcm_instances
+    set -l own ~/.config
+    set -q XDG_CONFIG_HOME; and set own $XDG_CONFIG_HOME
+    for file in /etc/pgcm/*.toml $own/pgcm/*.toml
+        basename $file .toml | string match -v pgcm
+    end
+end
+
 complete -c pgcm -f
 
 complete -c pgcm -s c -l config -r -F -d 'Configuration file'
+complete -c pgcm -s I -l instance -x -a '(__pgcm_instances)' -d 'One of several clusters on this host'
 complete -c pgcm -l json -d 'Print JSON, even at a terminal'
 complete -c pgcm -l table -d 'Print tables and text, even to a pipe'
 complete -c pgcm -s v -l verbose -d 'Log more detail to standard error'
@@ -103,6 +112,7 @@ complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l address -x -d 'Addres
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l name -x -d 'Node name'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l pgdata -x -a '(__fish_complete_directories)' -d "The server's data directory"
 complete -c pgcm -n '__pgcm_at init' -l adopt -d 'Only adopt a running server'
+complete -c pgcm -n '__pgcm_at init' -l http-port -x -d 'HTTP port of the agents'
 complete -c pgcm -n '__pgcm_at init' -l durability -x -a 'auto strict relaxed async' -d 'When commits wait for a standby'
 complete -c pgcm -n '__pgcm_at init' -l restart -d 'Restart the server if needed, disconnecting its clients'
 complete -c pgcm -n '__pgcm_at settings' -l restart -d 'Follow with a rolling restart if a parameter requires it'
@@ -155,6 +165,7 @@ for command in init join alter remove rebuild restart settings promote demote fo
     complete -c pgcm -n "__pgcm_at $command" -s n -l dry-run -d 'Show what would be done, without changing anything'
 end
 complete -c pgcm -n '__pgcm_at watch' -l once -d 'Run one iteration, for cron and timers'
+complete -c pgcm -n '__pgcm_at serve' -l http-config -r -F -d 'HTTP settings for a directory'
 complete -c pgcm -n '__pgcm_at serve' -l listen -x -d 'Listen here; may be repeated'
 
 complete -c pgcm -n '__pgcm_needs_part config' -a check -d 'Examine the file, this host and all servers'

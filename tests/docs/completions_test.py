@@ -56,6 +56,8 @@ class Completions(unittest.TestCase):
         poolers = "".join(f"[[pooler]]\nname = '{name}'\nconninfo = 'host=b{i}'\n" for i, name in enumerate(POOLERS))
         (cls.folder / "w.toml").write_text("[cluster]\nname = 'c'\n" + nodes + witnesses + poolers)
         (cls.folder / "p.toml").write_text("[cluster]\nname = 'c'\n" + nodes + poolers)
+        (cls.folder / ".config/pgcm").mkdir(parents=True)
+        (cls.folder / ".config/pgcm/sales.toml").symlink_to(cls.folder / "c.toml")
         (cls.folder / "data").mkdir()
         (cls.folder / "data.txt").touch()
         (cls.folder / "view.json").write_text("{}")
@@ -117,6 +119,8 @@ class Completions(unittest.TestCase):
             "pgcm demote -c c.toml --to ": NODES,
             "pgcm follow -c c.toml --to g": ["größe"],
             "pgcm probe --config=c.toml p": ["p1"],
+            "pgcm -I sales probe ": NODES,
+            "pgcm probe --instance=sales p": ["p1"],
             "pgcm probe -c w.toml ": NODES + WITNESSES,
             "pgcm follow -c w.toml --to ": NODES,
             "pgcm -c w.toml witness remove ": WITNESSES,
@@ -135,10 +139,12 @@ class Completions(unittest.TestCase):
     def test_each_value(self):
         """Of each flag that takes one, on each command; behind it the line goes on."""
         words = {"--color": ["auto", "always", "never"], "--method": ["auto", "rewind", "basebackup", "pgbackrest", "barman"],
-                 "--durability": ["auto", "strict", "relaxed", "async"], "--format": ["libpq", "uri", "jdbc"]}
+                 "--durability": ["auto", "strict", "relaxed", "async"], "--format": ["libpq", "uri", "jdbc"],
+                 "--instance": ["sales", *(path.stem for path in pathlib.Path("/etc/pgcm").glob("*.toml")
+                                           if path.stem != "pgcm")]}
         expected, commands = {}, [(), *((name,) for name in told.COMMANDS), *told.OWN_OF_PARTS]
         everywhere = told.values_in_help()
-        self.assertEqual(everywhere, {"--config": "FILE", "--color": "WHEN", "--timeout": "DURATION"})
+        self.assertEqual(everywhere, {"--config": "FILE", "--instance": "NAME", "--color": "WHEN", "--timeout": "DURATION"})
         for command in commands:
             bare = " ".join(["pgcm", *command])
             own = {} if not command else own_values(*command)

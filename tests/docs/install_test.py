@@ -27,6 +27,7 @@ OTHERS = {
     "share/doc/pgcm/LICENSE",
     "share/doc/pgcm/examples/shell/compose.sh",
     "share/doc/pgcm/examples/shell/cron",
+    "share/doc/pgcm/examples/all-clusters.conf",
     "share/doc/pgcm/examples/haproxy/haproxy.cfg",
     "share/doc/pgcm/examples/prometheus/grafana.json",
     "share/doc/pgcm/examples/prometheus/pgcm.rules.test.yml",
