@@ -32,6 +32,7 @@ constexpr milliseconds batch_interval = 500ms;
 // In place of the default probe_timeout, so that the table is there within a second even if a host is silent. TCP
 // repeats a lost SYN only after a second, and a server that is connected but late is probed again.
 constexpr milliseconds status_probe_timeout = 800ms;
+constexpr int busy_host_factor = 5;
 
 void rethrow_fleet_bug(const std::exception_ptr& bug) {
     if (bug) std::rethrow_exception(bug);
@@ -56,26 +57,30 @@ bool probes_the_same(const config::Config& one, const config::Config& other) {
     return one.nodes == other.nodes && one.witnesses == other.witnesses && one.policy.quorum == other.policy.quorum;
 }
 
-// A busy server, or an agent that reloads, is no reason to report a problem.
-bool needs_second_probe(const View& view, const Policy& policy) {
-    return std::ranges::count(view.nodes, Reach::stalled, &Observation::reach) > 0 ||
-           std::ranges::any_of(failover::assess(view, policy), failover::is_caused_by_reload, &Alert::code);
+bool has_late_server(const View& view) {
+    return std::ranges::count(view.servers(), Reach::stalled, &Observation::reach) > 0;
 }
 
-// `policy` becomes that of the current membership.
-asio::awaitable<void> probe_servers(const config::Config& config, const Clock& clock, View& view, Policy& policy) {
+// `policy` becomes that of the current membership. `slowest`: the longest successful probe of all clusters so far.
+asio::awaitable<void> probe_servers(const config::Config& config, const Clock& clock, View& view, Policy& policy,
+                                    milliseconds& slowest) {
     const auto executor = co_await asio::this_coro::executor;
     monitor::Observer observer(executor, config, clock);
     co_await observer.prober().look_once(false);
     view = observer.view();
+    for (const auto* node : view.servers())
+        if (node->reach == Reach::accepting) slowest = std::max(slowest, std::chrono::ceil<milliseconds>(node->took));
 
-    const auto newer = co_await load_newer_membership(config, view, observer.resolver());
-    policy = newer ? newer->policy : config.policy;
-    if (newer && !probes_the_same(config, *newer)) {
-        monitor::Observer current(executor, *newer, clock);
-        co_await current.look(false);
-        view = current.view();
-    } else if (needs_second_probe(view, policy)) {
+    auto newer = co_await load_newer_membership(config, view, observer.resolver());
+    auto current = std::move(newer).value_or(config);
+    policy = current.policy;
+    if (has_late_server(view) || !probes_the_same(config, current)) {
+        // If all answers are slow, this host is busy, which is no problem of the cluster.
+        current.policy.probe_timeout = std::max(current.policy.probe_timeout, busy_host_factor * slowest);
+        monitor::Observer again(executor, current, clock);
+        co_await again.prober().look_once(false);
+        view = again.view();
+    } else if (std::ranges::any_of(failover::assess(view, policy), failover::is_caused_by_reload, &Alert::code)) {
         asio::steady_timer pause(executor, 100ms);
         co_await pause.async_wait(asio::use_awaitable);
         co_await observer.prober().look_once(false);
@@ -83,13 +88,14 @@ asio::awaitable<void> probe_servers(const config::Config& config, const Clock& c
     }
 }
 
-asio::awaitable<void> probe_cluster(const config::Config& config, const Clock& clock, output::FleetRow& row) {
+asio::awaitable<void> probe_cluster(const config::Config& config, const Clock& clock, output::FleetRow& row,
+                                    milliseconds& slowest) {
     output::ProbedCluster probed;
     Policy policy;
     std::optional<server::DiskUse> disk;
     std::vector<asio::awaitable<void>> probes;
     probes.push_back(probe_disk(config, disk));
-    probes.push_back(probe_servers(config, clock, probed.view, policy));
+    probes.push_back(probe_servers(config, clock, probed.view, policy, slowest));
     co_await monitor::side_by_side(std::move(probes));
 
     probed.alerts = failover::assess(probed.view, policy);
@@ -129,7 +135,8 @@ asio::awaitable<std::optional<config::Config>> load_newer_membership(const confi
 
     const auto executor = co_await asio::this_coro::executor;
     postgres::Session session(executor, resolver);
-    const auto timeout = config.policy.probe_timeout;
+    // That server has just answered, and without the membership the cluster would be judged by an outdated file.
+    const auto timeout = busy_host_factor * config.policy.probe_timeout;
     auto conninfo = config.reach(*config.find(source->node));
     if (const auto opened = co_await session.connect(std::move(conninfo), timeout); !opened) co_return std::nullopt;
     const auto result = co_await session.query(postgres::read_setting(postgres::members_setting), timeout);
@@ -140,7 +147,7 @@ asio::awaitable<std::optional<config::Config>> load_newer_membership(const confi
     auto loaded = config::load(config.path, config::host_identity(), members);
     if (!loaded) co_return std::nullopt;
     drop_missing_passfiles(*loaded);
-    loaded->policy.probe_timeout = timeout;
+    loaded->policy.probe_timeout = config.policy.probe_timeout;
     co_return std::move(*loaded);
 }
 
@@ -180,8 +187,9 @@ output::Fleet probe_fleet(FleetEntries entries, std::optional<milliseconds> time
     }
 
     auto rows = fleet_rows(entries);
+    milliseconds slowest{0};
     asio::io_context io{1};
-    const auto probe = [&](std::size_t i) { return probe_cluster(*entries[i].config, clock, rows[i]); };
+    const auto probe = [&](std::size_t i) { return probe_cluster(*entries[i].config, clock, rows[i], slowest); };
     asio::co_spawn(io, start_for_each(entries, probe), rethrow_fleet_bug);
     io.run();
     output::sort_worst_first(rows);
