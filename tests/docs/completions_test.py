@@ -48,7 +48,8 @@ class Completions(unittest.TestCase):
         # The shells look for the program by the name on the line; this one is called pgcm and is in the PATH.
         (cls.folder / "bin").mkdir()
         (cls.folder / "bin/pgcm").symlink_to(told.PGCM)
-        cls.environment = {**told.BARE, "PATH": f"{cls.folder}/bin:/usr/bin:/bin", "HOME": str(cls.folder)}
+        cls.environment = {**told.BARE, "PATH": f"{cls.folder}/bin:/usr/bin:/bin", "HOME": str(cls.folder),
+                           "XDG_CONFIG_HOME": f"{cls.folder}/.config"}
         nodes = "".join(f"[[node]]\nname = '{name}'\nconninfo = 'host=h{i}'\n" for i, name in enumerate(NODES))
         (cls.folder / "c.toml").write_text("[cluster]\nname = 'c'\n" + nodes)
         witnesses = "".join(f"[[witness]]\nname = '{name}'\nconninfo = 'host=w{i}'\n"
