@@ -46,7 +46,7 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | -I | --instance | --http-port | --http-config | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set)
+            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
                 ((++i < COMP_CWORD)) || continue
                 [[ $word == -c || $word == --config ]] && config=--config=${COMP_WORDS[i]/#\~/$HOME}
@@ -58,7 +58,7 @@ _pgcm() {
     done
 
     case $prev in
-        -c | --config | --http-config | --view | --replay | --journal | --export) _pgcm_files "$cur"; return ;;
+        -c | --config | --http-config | --view | --replay | --journal | --export | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file) _pgcm_files "$cur"; return ;;
         -I | --instance) _pgcm_offer "$cur" < <(_pgcm_instances); return ;;
         --pgdata | --output | --dir | --bin-dir) _pgcm_files "$cur" -d; return ;;
         --format) _pgcm_offer "$cur" < <(printf '%s\n' libpq uri jdbc); return ;;
@@ -67,12 +67,12 @@ _pgcm() {
         --durability) _pgcm_offer "$cur" < <(printf '%s\n' auto strict relaxed async); return ;;
         --to) [[ $command == upgrade ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
         --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position) return ;;
-        --dbname | --user | --bind | --database | --at | --set | --http-port) return ;;
+        --dbname | --user | --bind | --database | --at | --set | --http-port | --etcd) return ;;
     esac
 
     if [[ $cur == -* ]]; then
         case $command in
-            init) flags="--cluster --http-port --address --name --pgdata --adopt --restart --durability -n --dry-run -y --yes" ;;
+            init) flags="--cluster --http-port --address --name --pgdata --adopt --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file -n --dry-run -y --yes" ;;
             join) flags="--address --name --pgdata -n --dry-run" ;;
             alter) flags="-n --dry-run" ;;
             remove | rebuild | recover) flags="-n --dry-run -y --yes" ;;

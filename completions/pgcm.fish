@@ -10,7 +10,8 @@ function __pgcm_words
         end
         switch $token
             case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --pgdata --durability --position \
-                --format --dbname --user --bind --output --dir --database --at --bin-dir --set -I --instance --http-port --http-config
+                --format --dbname --user --bind --output --dir --database --at --bin-dir --set -I --instance --http-port --http-config \
+                --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file
                 set value yes
             case '-*'
             case '*'
@@ -112,6 +113,11 @@ complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l address -x -d 'Addres
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l name -x -d 'Node name'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l pgdata -x -a '(__fish_complete_directories)' -d "The server's data directory"
 complete -c pgcm -n '__pgcm_at init' -l adopt -d 'Only adopt a running server'
+complete -c pgcm -n '__pgcm_at init' -l etcd -x -d 'Keep the lease in this etcd'
+complete -c pgcm -n '__pgcm_at init' -l etcd-ca -r -F -d 'Certificate authority of etcd'
+complete -c pgcm -n '__pgcm_at init' -l etcd-cert -r -F -d 'Client certificate for etcd'
+complete -c pgcm -n '__pgcm_at init' -l etcd-key -r -F -d 'Key of that certificate'
+complete -c pgcm -n '__pgcm_at init' -l etcd-auth-file -r -F -d 'File with the user and password for etcd'
 complete -c pgcm -n '__pgcm_at init' -l http-port -x -d 'HTTP port of the agents'
 complete -c pgcm -n '__pgcm_at init' -l durability -x -a 'auto strict relaxed async' -d 'When commits wait for a standby'
 complete -c pgcm -n '__pgcm_at init' -l restart -d 'Restart the server if needed, disconnecting its clients'

@@ -50,8 +50,26 @@ pgcm_planned_test(planned_hosts hosts planned_hosts Routine)
 pgcm_planned_test(major_upgrade_hosts hosts planned_hosts Upgrade)
 pgcm_planned_test(manual_planned hosts manual_planned)
 
+# pgcm_fleets_test(NAME FILE [CLASS...] [NEEDS need...])
+function(pgcm_fleets_test name file)
+    cmake_parse_arguments(PARSE_ARGV 2 test "" "" NEEDS)
+    pgcm_live_test(${name} GROUP fleets NEEDS ${test_NEEDS}
+        COMMAND ${PGCM_PYTHON} -B ${live}/${file}_test.py ${test_UNPARSED_ARGUMENTS})
+    if(NOT test_NEEDS)
+        set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
+    endif()
+endfunction()
+pgcm_live_test(etcd_failover GROUP default COMMAND ${PGCM_PYTHON} -B ${live}/etcd_test.py Failover)
+pgcm_fleets_test(etcd etcd BadInput Operation ThreeNodes LastNode Recover)
+pgcm_fleets_test(etcd_mode etcd_mode)
+pgcm_fleets_test(fleet fleet)
+pgcm_fleets_test(etcd_hosts etcd_hosts NEEDS hosts)
+pgcm_fleets_test(instances instances NEEDS hosts)
+pgcm_fleets_test(from_patroni_two from_patroni TwoNodes NEEDS hosts)
+pgcm_fleets_test(from_patroni_three from_patroni ThreeNodes NEEDS hosts)
+
 # init and join take the first free port, which may be that of another test's stopped server.
-foreach(name defaults bootstrap_schema state_directory ${production} ${membership})
+foreach(name defaults etcd_failover bootstrap_schema state_directory ${production} ${membership})
     set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
 endforeach()
 
