@@ -14,7 +14,7 @@ namespace pgcm::bootstrap {
 namespace {
 
 constexpr auto cluster_roles = {"pgcm", "replicator"};
-constexpr std::string_view no_hba_entry = "28000", wrong_password = "28P01", cannot_connect_now = "57P03";
+constexpr std::string_view no_hba_entry = "28000", wrong_password = "28P01";
 constexpr milliseconds admission_timeout = 30s, reload_timeout = 2s;
 
 // `stored` is the role's pg_authid.rolpassword. Only the login test can check a password against a SCRAM verifier.

@@ -1,16 +1,18 @@
 #include "bootstrap/sql.hpp"
 
 #include <boost/asio/this_coro.hpp>
+#include <thread>
 
 #include "bootstrap/blocking.hpp"
 #include "bootstrap/programs.hpp"
+#include "os/clock.hpp"
 #include "os/effective_user.hpp"
 #include "postgres/libpq_variables.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
 
-constexpr milliseconds login_timeout = 10s, query_timeout = 120s;
+constexpr milliseconds login_timeout = 10s, query_timeout = 120s, startup_grace_period = 10s;
 
 // Startup options override the settings of the server, the database and the role, and survive psql's \connect.
 // Commits do not wait for a synchronous standby: it may be the one that is being replaced.
@@ -76,8 +78,20 @@ Result<void> find_superuser(HostServer& server, const Conninfo& fallback) {
 
     // The server rejects the options of this session for an ordinary role.
     server.superuser = Conninfo{}.set("user", server.owner);
-    const auto as_owner = query(server, superuser_conninfo(server, "postgres"), "");
+    const SystemClock clock;
+    const auto deadline = clock.now() + startup_grace_period;
+    auto as_owner = query(server, superuser_conninfo(server, "postgres"), "");
+    const auto is_starting = [&] { return !as_owner && as_owner.error().sqlstate == cannot_connect_now; };
+    while (is_starting() && clock.now() < deadline) {
+        std::this_thread::sleep_for(100ms);
+        as_owner = query(server, superuser_conninfo(server, "postgres"), "");
+    }
     if (as_owner) return {};
+    if (is_starting())
+        return fail(ErrorCode::failed,
+                    "server " + server.called() + " accepts no connections: " + as_owner.error().message,
+                    "run the command again when it does");
+
     server.superuser.merge(fallback);
     if (!fallback.pairs().empty() && query(server, superuser_conninfo(server, "postgres"), "")) return {};
 

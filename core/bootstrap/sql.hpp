@@ -5,6 +5,8 @@
 
 namespace pgcm::bootstrap {
 
+inline constexpr std::string_view cannot_connect_now = "57P03";
+
 using postgres::Conninfo;
 using postgres::Table;
 

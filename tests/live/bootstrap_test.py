@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """`pgcm init` and `pgcm join` on servers that a site has configured before."""
 import shutil
+import threading
 
 import psycopg2
 
@@ -90,6 +91,23 @@ class Bootstrap(Scenario):
     def log_in(self, node, role, **more):
         login = {"host": node.host, "port": node.port, "user": role, "dbname": "pgcm", "passfile": str(self.passfile)}
         return ask({**login, **more}, "SHOW port", 10)
+
+    def test_init_waits_for_a_server_that_is_starting(self):
+        self.existing_server()
+        node, pg_ctl = self.first, f"{PROGRAMS}/pg_ctl"
+        self.as_owner("touch", node.data / "standby.signal")
+        self.as_owner(pg_ctl, "restart", "-D", node.data, "-l", node.server_log, "-o", "-c hot_standby=off")
+        refused = self.pgcm(node, "init", "--yes").expect(1)
+        self.assertIn("accepts no connections", refused.err)
+
+        def promote_when_asked():
+            until("a login of init", lambda: node.server_log.read_text().count("FATAL") > logins)
+            self.as_owner(pg_ctl, "promote", "-D", node.data)
+        logins = node.server_log.read_text().count("FATAL")
+        promoter = threading.Thread(target=promote_when_asked)
+        promoter.start()
+        self.addCleanup(promoter.join)
+        self.pgcm(node, "init", "--yes", "--dry-run").expect(0)
 
     def test_only_generated_passwords_skip_key_stretching(self):
         self.existing_server()
