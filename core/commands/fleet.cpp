@@ -30,9 +30,9 @@ constexpr std::size_t clusters_per_batch = 32;
 constexpr milliseconds batch_interval = 500ms;
 
 // In place of the default probe_timeout, so that the table is there within a second even if a host is silent. TCP
-// repeats a lost SYN only after a second, and a server that is connected but late is probed again.
+// repeats a lost SYN only after a second.
 constexpr milliseconds status_probe_timeout = 800ms;
-constexpr int busy_host_factor = 5;
+constexpr int membership_timeout_factor = 5;
 
 void rethrow_fleet_bug(const std::exception_ptr& bug) {
     if (bug) std::rethrow_exception(bug);
@@ -54,11 +54,14 @@ void drop_missing_passfiles(config::Config& config) {
 }
 
 bool probes_the_same(const config::Config& one, const config::Config& other) {
-    return one.nodes == other.nodes && one.witnesses == other.witnesses && one.policy.quorum == other.policy.quorum;
+    return one.nodes == other.nodes && one.witnesses == other.witnesses && one.lease.etcd == other.lease.etcd &&
+           one.policy.quorum == other.policy.quorum;
 }
 
 bool has_late_server(const View& view) {
-    return std::ranges::count(view.servers(), Reach::stalled, &Observation::reach) > 0;
+    const auto is_late = [](const Observation& server) { return server.reach == Reach::stalled; };
+    return std::ranges::any_of(view.nodes, is_late) || std::ranges::any_of(view.copies, is_late) ||
+           std::ranges::any_of(view.witnesses, is_late);
 }
 
 // `policy` becomes that of the current membership. `slowest`: the longest successful probe of all clusters so far.
@@ -74,9 +77,11 @@ asio::awaitable<void> probe_servers(const config::Config& config, const Clock& c
     auto newer = co_await load_newer_membership(config, view, observer.resolver());
     auto current = std::move(newer).value_or(config);
     policy = current.policy;
-    if (has_late_server(view) || !probes_the_same(config, current)) {
-        // If all answers are slow, this host is busy, which is no problem of the cluster.
-        current.policy.probe_timeout = std::max(current.policy.probe_timeout, busy_host_factor * slowest);
+    // If other answers were nearly late too, this host is busy, which is no problem of the cluster. Otherwise a second
+    // probe of a frozen server would only hold up the table.
+    const bool host_is_busy = slowest > config.policy.probe_timeout * 2 / 3;
+    if ((has_late_server(view) && host_is_busy) || !probes_the_same(config, current)) {
+        current.policy.probe_timeout = std::max(current.policy.probe_timeout, 2 * slowest);
         monitor::Observer again(executor, current, clock);
         co_await again.prober().look_once(false);
         view = again.view();
@@ -136,7 +141,7 @@ asio::awaitable<std::optional<config::Config>> load_newer_membership(const confi
     const auto executor = co_await asio::this_coro::executor;
     postgres::Session session(executor, resolver);
     // That server has just answered, and without the membership the cluster would be judged by an outdated file.
-    const auto timeout = busy_host_factor * config.policy.probe_timeout;
+    const auto timeout = membership_timeout_factor * config.policy.probe_timeout;
     auto conninfo = config.reach(*config.find(source->node));
     if (const auto opened = co_await session.connect(std::move(conninfo), timeout); !opened) co_return std::nullopt;
     const auto result = co_await session.query(postgres::read_setting(postgres::members_setting), timeout);
