@@ -22,7 +22,8 @@ class WithEtcd:
             votes = {one["node"]: one.get("vote") or {} for one in seen["nodes"] + seen["witnesses"]}
             told = {name for name, vote in votes.items() if vote.get("holder") == node.name and not vote.get("ripens")}
             return told == set(voters) == {name for name, counts in self.own_votes(node).items() if counts}
-        until(lambda: f"the votes {voters} count for {node.name}: {self.own_votes(node)}\n{node.log()[-2000:]}", counting)
+        until(lambda: f"the votes {voters} count for {node.name}: {self.own_votes(node)}\n{node.log()[-2000:]}",
+              counting)
 
     def remove(self):
         try:

@@ -181,7 +181,8 @@ class SecureManual(Procedures):
     def install_files(self, node):
         """Only a further group of postgres can read the key."""
         etcd = self.cluster.etcd
-        for name, text, mode in (("etcd-ca.crt", etcd.ca.read_text(), "644"), ("etcd.crt", etcd.cert.read_text(), "644"),
+        for name, text, mode in (("etcd-ca.crt", etcd.ca.read_text(), "644"),
+                                 ("etcd.crt", etcd.cert.read_text(), "644"),
                                  ("etcd.key", etcd.key.read_text(), "640 -g ssl-cert"),
                                  ("etcd.auth", "pgcm:secret\n", "600 -o postgres")):
             node.machine.put(f"/etc/pgcm/{name}", text, mode)

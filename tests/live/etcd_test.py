@@ -55,8 +55,8 @@ class BadInput(Scenario):
         revision = self.cluster.etcd.revision()
         member.freeze()
         node = self.cluster.nodes.get("p1") or self.cluster.add_node()
-        output = self.cluster.pgcm(node, "init", "--yes", *node.options,
-                                   *(f"{f}={v}" for f, v in (self.cluster.etcd_options | {"--etcd": member.url}).items()))
+        options = self.cluster.etcd_options | {"--etcd": member.url}
+        output = self.cluster.pgcm(node, "init", "--yes", *node.options, *(f"{f}={v}" for f, v in options.items()))
         self.assertIn("no answer in time", output.expect(5).err)
         member.thaw()
         self.assertEqual((node.dir.exists(), self.cluster.etcd.revision()), (False, revision))
@@ -207,7 +207,8 @@ class Operation(EtcdScenario):
         set_password(15)
         self.etcd.ctl("del", "/pgcm/main/vote/etcd").expect(0)
         until(lambda: f"the vote of etcd: {self.cluster.own_votes(self.primary)}",
-              lambda: self.etcd.vote().get("node") == self.primary.name and self.cluster.own_votes(self.primary)["etcd"])
+              lambda: self.etcd.vote().get("node") == self.primary.name
+              and self.cluster.own_votes(self.primary)["etcd"])
         set_password(10)
 
     def test_the_agents_log_in_again_after_a_restore(self):
@@ -244,14 +245,17 @@ class Operation(EtcdScenario):
         self.etcd.server_options = [*options, "--quota-backend-bytes=4096"]
         for member in self.etcd.members:
             member.start()
-        until("the alarm", lambda: self.etcd.ctl("put", "/filler", "x") and "NOSPACE" in self.etcd.ctl("alarm", "list").out)
-        until(lambda: f"the alert: {self.alerts()}", lambda: "NOSPACE" in str(self.alerts().get(("witness_unreachable", "etcd"))))
+        until("the alarm",
+              lambda: self.etcd.ctl("put", "/filler", "x") and "NOSPACE" in self.etcd.ctl("alarm", "list").out)
+        until(lambda: f"the alert: {self.alerts()}",
+              lambda: "NOSPACE" in str(self.alerts().get(("witness_unreachable", "etcd"))))
 
         self.etcd.kill()
         self.etcd.server_options = options
         for member in self.etcd.members:
             member.start()
-        until("the alarm ends", lambda: self.etcd.ctl("alarm", "disarm") and self.etcd.ctl("put", "/filler", "x").code == 0)
+        until("the alarm ends",
+              lambda: self.etcd.ctl("alarm", "disarm") and self.etcd.ctl("put", "/filler", "x").code == 0)
         self.assertIs(self.cluster.healthy(), self.primary)
 
     def test_check_names_a_member_that_is_down(self):
