@@ -1,5 +1,7 @@
 #pragma once
 // Many clusters in one view: a row for each configuration file of a directory.
+#include <memory>
+
 #include "model/alert.hpp"
 #include "model/view.hpp"
 #include "output/table.hpp"
