@@ -128,7 +128,7 @@ class Init {
         present.votes = 0;
         if (keeps_configuration_ && !request_.etcd.endpoints.empty() && request_.etcd != present)
             return fail(ErrorCode::usage, "--etcd cannot change an existing cluster",
-                        "set the files of [lease] in pgcm.toml on each host, then run: pgcm config set lease.etcd=URL");
+                        "omit it; to change the endpoints, run: pgcm config set lease.etcd=URL");
 
         // A member of etcd that is down must not prevent a new invitation.
         if (keeps_configuration_ && state_.knows_invitations) return {};

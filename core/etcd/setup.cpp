@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <boost/asio/use_awaitable.hpp>
+
 #include "etcd/credentials.hpp"
 #include "etcd/store.hpp"
 #include "os/clock.hpp"
@@ -12,6 +14,8 @@ namespace {
 
 // Long enough for an election in etcd. A lost etcd must not hold up a change for the whole command timeout.
 constexpr milliseconds timeout = 5s;
+// etcd rounds a lease up to seconds, and looks for expired ones twice a second.
+constexpr milliseconds expiry_delay = 2s;
 
 struct Session {
     explicit Session(const config::Config& config, std::string_view only = {})
@@ -32,13 +36,16 @@ tl::unexpected<Error> unusable(const config::Config& config, const Failure& fail
     return fail(ErrorCode::refused, "could not use etcd: " + failure.message, std::move(hint));
 }
 
-Result<void> check_owner(const config::Config& config, const Snapshot& snapshot, const std::string& system) {
-    const auto owner = snapshot.at(owner_key);
-    if (owner.revision == 0 || (!system.empty() && owner.text == system)) return {};
+tl::unexpected<Error> name_is_taken(const config::Config& config) {
     return fail(ErrorCode::refused, fmt::format("another cluster with the name \"{}\" uses this etcd", config.cluster),
-                "give each cluster a name of its own (pgcm init --cluster NAME); if the other one no longer exists: "
+                "each cluster needs a name of its own (for a new one: pgcm init --cluster NAME); if the other one no "
+                "longer exists: "
                 "etcdctl del --prefix " +
                     shell_quoted(key_prefix(config.cluster)));
+}
+
+bool has_vote(const Snapshot& snapshot) {
+    return snapshot.at(vote_key(NodeName::make(config::first_etcd_voter).value())).revision != 0;
 }
 
 asio::awaitable<Result<Snapshot>> read_snapshot(const config::Config& config, Session& session) {
@@ -117,9 +124,23 @@ asio::awaitable<Result<bool>> share_etcd(const config::Config& one, const config
 
 asio::awaitable<Result<void>> check_name(const config::Config& config, std::string system) {
     Session session(config);
-    const auto snapshot = co_await read_snapshot(config, session);
-    if (!snapshot) co_return fail(snapshot.error());
-    co_return check_owner(config, *snapshot, system);
+    asio::steady_timer pause(co_await asio::this_coro::executor);
+    const auto expired_by = session.clock.now() + failover::idle_limit(config.policy) + expiry_delay;
+    for (;;) {
+        const auto snapshot = co_await read_snapshot(config, session);
+        if (!snapshot) co_return fail(snapshot.error());
+
+        // If etcd has lost the claim with its data, only the vote shows the other cluster. Ours of a moment ago
+        // expires.
+        const auto owner = snapshot->at(owner_key);
+        const bool is_ours = !system.empty() && owner.text == system;
+        if (is_ours || (owner.revision == 0 && !has_vote(*snapshot))) co_return Result<void>{};
+        if (owner.revision != 0 || session.clock.now() >= expired_by) co_return name_is_taken(config);
+
+        pause.expires_after(200ms);
+        co_await pause.async_wait(asio::use_awaitable);
+        session.deadline += 200ms;
+    }
 }
 
 asio::awaitable<Result<void>> claim_name(const config::Config& config, std::string system) {
@@ -130,7 +151,7 @@ asio::awaitable<Result<void>> claim_name(const config::Config& config, std::stri
     Update claim{owner_key, 0, system};
     const auto claimed = co_await session.store.update(std::move(claim), session.deadline);
     if (!claimed) co_return unusable(config, claimed.error());
-    if (auto owned = check_owner(config, claimed->snapshot, system); !owned) co_return owned;
+    if (claimed->snapshot.at(owner_key).text != system) co_return name_is_taken(config);
 
     // An earlier cluster of this name may have left a higher version.
     co_return co_await set_key(config, members_key, to_string(config.policy.members));

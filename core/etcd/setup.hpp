@@ -16,7 +16,8 @@ asio::awaitable<Result<void>> check_any_endpoint(const config::Config& config);
 asio::awaitable<Result<void>> check_each_endpoint(const config::Config& config);
 // Whether both use the same etcd cluster. Error: one of them has no usable endpoint.
 asio::awaitable<Result<bool>> share_etcd(const config::Config& one, const config::Config& other);
-// Error: a cluster with another system identifier has claimed this name. An empty `system` matches none.
+// Error: a cluster with another system identifier has claimed this name, or an unknown one votes by it. An empty
+// `system` matches none.
 asio::awaitable<Result<void>> check_name(const config::Config& config, std::string system);
 
 // ---

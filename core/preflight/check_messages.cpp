@@ -52,7 +52,7 @@ constexpr auto messages = std::to_array<Message>({
      "this server cannot be promoted or vote, and its other checks were skipped",
      "check the server, its host and the network; on a node: journalctl -u pgcm-watch"},
     {etcd_endpoint, "{message|an endpoint of lease.etcd is unusable}",
-     "the other endpoints may fail too; endpoints of two etcd clusters can result in two primaries",
+     "without etcd there is no failover or switchover; endpoints of two etcd clusters can result in two primaries",
      "repair that member of etcd, or correct the list: pgcm config set lease.etcd=URL,URL"},
     {examination_failed, "could not run all checks[: {message}]", "there may be problems that are not reported",
      "fix the reported error, or allow more time: pgcm config check --timeout 30s"},

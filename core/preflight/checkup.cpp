@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "config/etcd.hpp"
 #include "etcd/setup.hpp"
 #include "monitor/auditor.hpp"
 #include "monitor/observer.hpp"
@@ -47,9 +48,24 @@ class CheckupRun {
             co_await monitor::audit(std::move(servers), observer_.resolver(), config_.policy.probe_timeout);
         if (checkup_.host) compare_directories();
         auto found = preflight::diagnose(view, checkup_, config_.policy, config_.server);
-        if (config_.lease.etcd.votes > 0 && view.witnesses.back().reach == Reach::accepting)
+        if (config_.lease.etcd.votes == 0) co_return found;
+
+        const auto& etcd = view.witnesses.back();
+        if (etcd.reach == Reach::accepting)
             co_await check_etcd_endpoints(found);
+        else
+            report_etcd_outage(etcd, found);
         co_return found;
+    }
+
+    // Once for all its votes, and not as a PostgreSQL server.
+    void report_etcd_outage(const Observation& etcd, CheckResults& found) const {
+        const auto votes = config::etcd_voters(config_);
+        std::erase_if(found, [&](const CheckResult& result) { return std::ranges::count(votes, result.node) > 0; });
+        found.push_back({FindingCode::etcd_endpoint,
+                         config_.policy.quorum == Quorum::majority ? Severity::critical : Severity::warning,
+                         {},
+                         {{"message", "could not use etcd: " + etcd.message}}});
     }
 
     // A probe asks only one of them.

@@ -106,6 +106,12 @@ class BadInput(Scenario):
         self.addCleanup(self.cluster.etcd.ctl, "del", "/pgcm/main/owner")
         self.refuse({}, 5, "pgcm init --cluster NAME")
 
+    def test_a_name_whose_claim_was_lost_but_whose_cluster_votes(self):
+        vote = '{"node":"p1","term":1,"ttl_ms":7000,"counts":true}'
+        self.cluster.etcd.ctl("put", "/pgcm/main/vote/etcd", vote).expect(0)
+        self.addCleanup(self.cluster.etcd.ctl, "del", "/pgcm/main/vote/etcd")
+        self.refuse({}, 5, "another cluster with the name")
+
 
 class EtcdScenario(Scenario):
     def make_cluster(self):
@@ -264,6 +270,10 @@ class Operation(EtcdScenario):
         self.etcd.leader()
         findings = self.cluster.pgcm(self.primary, "config", "check", "--json").expect(0).json["findings"]
         self.assertEqual([one["severity"] for one in findings if member.url in str(one)], ["warning"], findings)
+
+        self.etcd.kill()
+        findings = self.cluster.pgcm(self.primary, "config", "check", "--json").expect(2).json["findings"]
+        self.assertEqual([one["code"] for one in findings if one["severity"] == "critical"], ["etcd_endpoint"])
         self.etcd.start()
 
 
