@@ -17,7 +17,6 @@
 #include "monitor/observer.hpp"
 #include "os/files.hpp"
 #include "output/units.hpp"
-#include "postgres/role_settings.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -74,7 +73,7 @@ asio::awaitable<void> probe_servers(const config::Config& config, const Clock& c
     for (const auto* node : view.servers())
         if (node->reach == Reach::accepting) slowest = std::max(slowest, std::chrono::ceil<milliseconds>(node->took));
 
-    auto newer = co_await load_newer_membership(config, view, observer.resolver());
+    auto newer = co_await load_newer_membership(config, view, observer.prober());
     auto current = std::move(newer).value_or(config);
     policy = current.policy;
     // If other answers were nearly late too, this host is busy, which is no problem of the cluster. Otherwise a second
@@ -133,20 +132,15 @@ Result<FleetEntries> load_fleet(const std::string& directory) {
 }
 
 asio::awaitable<std::optional<config::Config>> load_newer_membership(const config::Config& config, const View& view,
-                                                                     postgres::Resolver& resolver) {
+                                                                     monitor::Prober& prober) {
     const auto* source = failover::recovery_after(config.policy.members, view);
     if (source == nullptr) source = failover::newest_list(view, config.policy);
     if (source == nullptr || config.find(source->node) == nullptr) co_return std::nullopt;
 
-    const auto executor = co_await asio::this_coro::executor;
-    postgres::Session session(executor, resolver);
     // That server has just answered, and without the membership the cluster would be judged by an outdated file.
-    const auto timeout = membership_timeout_factor * config.policy.probe_timeout;
-    auto conninfo = config.reach(*config.find(source->node));
-    if (const auto opened = co_await session.connect(std::move(conninfo), timeout); !opened) co_return std::nullopt;
-    const auto result = co_await session.query(postgres::read_setting(postgres::members_setting), timeout);
-    if (!result || result->empty()) co_return std::nullopt;
-    const auto members = config::read_setting(result->back().single().value_or(""));
+    const auto text =
+        co_await prober.read_membership(source->node, membership_timeout_factor * config.policy.probe_timeout);
+    const auto members = config::read_setting(text);
     if (!members || members->edition <= config.policy.members) co_return std::nullopt;
 
     auto loaded = config::load(config.path, config::host_identity(), members);

@@ -3,8 +3,8 @@
 #include <boost/asio/awaitable.hpp>
 
 #include "config/directory.hpp"
+#include "monitor/observer.hpp"
 #include "output/fleet.hpp"
-#include "postgres/resolver.hpp"
 
 namespace pgcm::commands {
 
@@ -15,8 +15,7 @@ Result<FleetEntries> load_fleet(const std::string& directory);
 // Nodes may have joined or left since the file was written. Empty: no server in view has a newer membership, or it
 // could not be loaded. Keeps the probe_timeout.
 boost::asio::awaitable<std::optional<config::Config>> load_newer_membership(const config::Config& config,
-                                                                            const View& view,
-                                                                            postgres::Resolver& resolver);
+                                                                            const View& view, monitor::Prober& prober);
 // Before any probe.
 output::Fleet fleet_rows(const FleetEntries& entries);
 

@@ -126,7 +126,7 @@ class FleetServer {
             pause.expires_after(policy.scan_period);
             co_await observer.look(false);
             const auto view = observer.view();
-            auto newer = co_await load_newer_membership(config, view, observer.resolver());
+            auto newer = co_await load_newer_membership(config, view, observer.prober());
             if (reading != reading_) break;
             if (newer) co_return newer;
 

@@ -350,6 +350,14 @@ asio::awaitable<void> NodeProbe::listen() {
     listens_ = begun.has_value();
 }
 
+asio::awaitable<std::string> NodeProbe::read_membership(milliseconds timeout) {
+    if (!session_.connected()) co_return "";
+    std::string sql = postgres::read_setting(postgres::members_setting);
+    const auto tables = co_await ask(std::move(sql), clock_.now() + timeout);
+    if (!tables || tables->empty()) co_return "";
+    co_return tables->back().single().value_or("");
+}
+
 void NodeProbe::kick() {
     kicked_ = true;
     tick_.cancel();

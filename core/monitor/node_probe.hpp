@@ -59,6 +59,8 @@ class NodeProbe {
     void beat(std::optional<Heartbeat> heartbeat) { heartbeat_ = heartbeat; }
     // Takes the inventory every `period`, by a session of its own, for it may be slow. Runs until cancelled.
     asio::awaitable<void> watch_inventory(milliseconds period);
+    // The stored membership, by the session of the last look. Not during watch(). Empty: none, or no answer.
+    asio::awaitable<std::string> read_membership(milliseconds timeout);
     void kick();
     void say(std::string remark) { target_.remark = std::move(remark); }
 

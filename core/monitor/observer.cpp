@@ -93,6 +93,12 @@ asio::awaitable<void> Prober::look_once(bool with_inventory) {
     co_await side_by_side(std::move(looks));
 }
 
+asio::awaitable<std::string> Prober::read_membership(NodeName node, milliseconds timeout) {
+    for (const auto& probe : probes_)
+        if (probe->latest().node == node) co_return co_await probe->read_membership(timeout);
+    co_return "";
+}
+
 // To end the agent instead would leave a primary without one.
 asio::awaitable<void> Prober::keep_on(std::function<asio::awaitable<void>()> looking) {
     for (asio::steady_timer pause(executor_); !stopped_;) {

@@ -27,6 +27,8 @@ class Prober {
 
     // One look at every node; returns when the last has answered or run into its deadline.
     asio::awaitable<void> look_once(bool with_inventory);
+    // After that, and without another login: the membership that a node stores. Empty: none, or no answer.
+    asio::awaitable<std::string> read_membership(NodeName node, milliseconds timeout);
 
     // Looks again and again until stop(), and calls `looked(target, changed)` after each look, and when a heartbeat got
     // no answer in time. After an exception, which is a bug, it calls `failed(what)` and looks again a second later.
