@@ -99,6 +99,7 @@ class FromPatroni(Procedures):
         """The primary's host loses power under writes, and returns as a standby."""
         old = self.cluster.primary()
         others = [node for node in self.cluster if node is not old]
+        self.cluster.wait_routed(old)  # HAProxy notices an earlier switchover only after three checks
         with self.cluster.pgbench() as bench:
             old.machine.power_off()
             began = time.monotonic()
