@@ -23,6 +23,7 @@
 #include "os/process.hpp"
 #include "output/json.hpp"
 #include "server/data_directory/auto_conf.hpp"
+#include "server/data_directory/used_places.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
@@ -63,10 +64,12 @@ class Join {
         auto ready = check_instance();
         if (ready) ready = check_name_and_address();
         if (ready) ready = locate_server();
-        if (ready && server_.exists) ready = check_existing_server();
+        if (ready) ready = server_.exists ? check_existing_server() : check_directory_is_unused();
         if (ready) ready = check_patroni();
         if (ready) ready = check_required_files();
         if (ready) ready = plan_configuration();
+        if (ready && !is_standby_)
+            ready = server::refuse_if_shared({server_.data_dir, server_.bin_dir, "", config_.state_dir});
         if (ready && !request_.instance.empty()) ready = others_.check_ports_are_free(config_, address_);
         if (ready) ready = check_etcd_for_join(config_, server_);
         if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
@@ -226,6 +229,26 @@ class Join {
         return fail(ErrorCode::refused,
                     "the local server is a primary that left the cluster, and may have data that no member has",
                     "stop it and run pgcm join again; its data directory will be kept");
+    }
+
+    // The clone replaces the directory. An interrupted join has left only configuration files and parts of a server.
+    Result<void> check_directory_is_unused() const {
+        const auto names = names_in(server_.data_dir).value_or(Paths{});
+        if (std::ranges::any_of(names, server::is_postgres_directory)) return {};
+
+        const auto is_expected = [&](const std::string& name) {
+            const auto is_installed = [&](const auto& file) {
+                return name.starts_with(postgres::split(file.first, '/').front());
+            };
+            return name == "lost+found" || name.starts_with(server::inner_copy_prefix) ||
+                   name.starts_with("postgresql.auto.conf") || server::is_configuration(name) ||
+                   std::ranges::any_of(cluster_.files, is_installed);
+        };
+        const auto other = std::ranges::find_if_not(names, is_expected);
+        if (other == names.end()) return {};
+        return fail(ErrorCode::refused,
+                    fmt::format("{} is not a data directory, and not empty: it has {}", server_.data_dir, *other),
+                    "move that away, or choose another directory with --pgdata DIR");
     }
 
     std::string found_empty() const { return server_.data_dir + "/pgcm.found-empty"; }

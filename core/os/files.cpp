@@ -34,13 +34,6 @@ Result<void> remove_file(const std::string& path) {
     return sync_directory(parent_of(path));
 }
 
-Result<void> remove_tree(const std::string& path) {
-    std::error_code error;
-    fs::remove_all(path, error);
-    if (error) return fail("cannot remove " + path + ": " + error.message());
-    return {};
-}
-
 Result<bool> exists(const std::string& path) {
     std::error_code error;
     const auto kind = fs::symlink_status(path, error).type();

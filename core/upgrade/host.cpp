@@ -1,6 +1,7 @@
 #include "upgrade/host.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <thread>
 
@@ -10,6 +11,7 @@
 #include "bootstrap/blocking.hpp"
 #include "os/clock.hpp"
 #include "os/files.hpp"
+#include "server/data_directory/used_places.hpp"
 #include "upgrade/layout.hpp"
 
 namespace pgcm::upgrade {
@@ -30,15 +32,12 @@ std::string debian_log_of(const Copy& copy) {
 }
 
 // A tablespace has a directory for each version, and the old copy's links also lead to those that pg_upgrade made.
-Result<void> remove_tablespaces(const std::string& data_dir, int version) {
-    const std::vector<std::string> none;
-    for (const auto& link : names_in(data_dir + "/pg_tblspc").value_or(none)) {
-        const auto location = real_place(data_dir + "/pg_tblspc/" + link);
-        for (const auto& name : names_in(location).value_or(none))
-            if (name.starts_with(fmt::format("PG_{}_", version)))
-                if (auto removed = remove_tree(location + "/" + name); !removed) return removed;
-    }
-    return {};
+Paths tablespace_directories(const std::string& data_dir, int version) {
+    Paths found;
+    for (const auto& link : server::tablespace_links(data_dir))
+        for (const auto& name : names_in(link).value_or(Paths{}))
+            if (server::is_tablespace_of_version(name, version)) found.push_back(resolved_path(link) + "/" + name);
+    return found;
 }
 
 }  // namespace
@@ -109,22 +108,45 @@ Result<std::string> UpgradeHost::remove_unused_copy() const {
     // The file may have been edited to name a third directory, or the same one by another path.
     if (is_running(unused()))
         return fail(ErrorCode::refused, "a server runs in " + unused().paths.data_dir, "stop it, or correct pgcm.toml");
-    return remove(unused()).map([this] { return unused().paths.data_dir; });
+    return remove_files_of(unused()).map([this](const Paths& kept) {
+        if (kept.empty()) return unused().paths.data_dir;
+        return fmt::format("{}, except {}: in use or mounted, so do not delete that directory", unused().paths.data_dir,
+                           fmt::join(kept, ", "));
+    });
 }
 
 Result<void> UpgradeHost::remove(const Copy& copy) const {
-    if (real_place(copy.paths.data_dir) == real_place(config_.server.data_dir))
+    return remove_files_of(copy).map([](const Paths&) {});
+}
+
+Result<Paths> UpgradeHost::remove_files_of(const Copy& copy) const {
+    const auto data_dir = resolved_path(copy.paths.data_dir);
+    const auto& live = config_.server;
+    if (data_dir == resolved_path(live.data_dir))
         return fail(ErrorCode::refused, "cannot remove " + copy.paths.data_dir + ": it is the data directory in use");
+    if (auto stopped = stop(copy, server::StopMode::immediate); !stopped) return fail(stopped.error());
 
-    auto done = stop(copy, server::StopMode::immediate);
-    if (done) done = remove_tablespaces(copy.paths.data_dir, copy.version);
-    if (done) done = remove_tablespaces(record_.old_copy.paths.data_dir, copy.version);
-    if (done) done = remove_tree(real_place(copy.paths.data_dir));
+    auto in_use = server::places_in_use({live.data_dir, live.bin_dir, live.config_file, config_.state_dir + "/server"});
+    in_use.push_back(config_.path);
+    if (is_mount_point(data_dir)) in_use.push_back(data_dir + "/lost+found");
+    std::ranges::copy(server::foreign_data_in(data_dir, copy.version), std::back_inserter(in_use));
 
+    auto trees = tablespace_directories(data_dir, copy.version);
+    std::ranges::copy(tablespace_directories(record_.old_copy.paths.data_dir, copy.version), std::back_inserter(trees));
+    trees.push_back(data_dir);
     // Any other directory of the old version may hold files that are not PostgreSQL's.
     const bool is_ours = &copy == &record_.new_copy || !debian_name_of(copy).empty();
-    if (done && is_ours && has_own_config_dir(copy)) done = remove_tree(config_dir_of(copy));
-    return done;
+    if (is_ours && has_own_config_dir(copy)) trees.push_back(config_dir_of(copy));
+
+    Paths all_kept;
+    for (const auto& tree : trees) {
+        const bool is_volume = tree == data_dir && is_mount_point(tree);
+        auto kept = is_volume ? empty_directory(tree, in_use) : remove_unused(tree, in_use);
+        if (!kept) return kept;
+        std::ranges::copy_if(*kept, std::back_inserter(all_kept),
+                             [](const std::string& path) { return base_name(path) != "lost+found"; });
+    }
+    return all_kept;
 }
 
 Result<void> UpgradeHost::hold_agent() {

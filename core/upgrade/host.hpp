@@ -1,6 +1,7 @@
 #pragma once
 // The two copies of this host during an upgrade, and its agent. Each function blocks and can be repeated.
 #include "os/lock.hpp"
+#include "os/removal.hpp"
 #include "server/local_server.hpp"
 #include "upgrade/record.hpp"
 
@@ -29,7 +30,7 @@ class UpgradeHost {
     Result<void> start(bool as_is) const;
     // Stops the other copy. The agent's state belongs to that copy, and is deleted.
     Result<void> select(const Copy& copy);
-    // Error: refused, for current().
+    // Keeps what a server uses, and mounted file systems. Error: refused, for current().
     Result<void> remove(const Copy& copy) const;
     // Returns what it has done, in words.
     Result<std::string> remove_unused_copy() const;
@@ -46,6 +47,8 @@ class UpgradeHost {
 
   private:
     config::Config config_of(const Copy& copy) const;
+    // Returns what it had to keep.
+    Result<Paths> remove_files_of(const Copy& copy) const;
     bool has_one_copy() const { return record_.old_copy.paths.data_dir == record_.new_copy.paths.data_dir; }
 
     config::Config config_;

@@ -9,6 +9,7 @@
 #include "bootstrap/sql.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
+#include "server/data_directory/used_places.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/programs.hpp"
@@ -30,6 +31,7 @@ class NodeChecker {
         check_.extensions = survey_.extensions;
         if (!note(check_agent()) || !note(find_copies())) return check_;
         note(check_directories());
+        note(check_tablespaces());
         note(check_space());
         note(check_running_server());
 
@@ -86,6 +88,35 @@ class NodeChecker {
         if (is_link(old_.paths.data_dir + "/pg_wal"))
             check_.warnings.emplace_back(
                 "pg_wal is a symbolic link, but the new copy keeps its WAL in its data directory");
+        if (is_mount_point(old_.paths.data_dir) && !is_mount_point(new_.paths.data_dir))
+            check_.warnings.push_back(
+                fmt::format("{} is a mount point, but the new copy in {} is on another file system",
+                            old_.paths.data_dir, new_.paths.data_dir));
+        return {};
+    }
+
+    // pg_upgrade puts the new version's files into the same locations.
+    Result<void> check_tablespaces() const {
+        const auto data_dir = resolved_path(old_.paths.data_dir);
+        for (const auto& link : server::tablespace_links(data_dir)) {
+            const auto location = resolved_path(link);
+            if (is_within(location, data_dir))
+                return fail(ErrorCode::refused,
+                            fmt::format("the tablespace in {} is inside the data directory, so the new version's "
+                                        "tables would be inside the old copy",
+                                        location),
+                            fmt::format("move its tables to a tablespace elsewhere (ALTER TABLE ALL IN TABLESPACE) "
+                                        "and drop it; or stop the server, move the directory, and correct the link {}",
+                                        link));
+
+            // A failed upgrade removes the new version's directory, so it must be entirely its own.
+            for (const auto& name : names_in(location).value_or(Paths{}))
+                if (server::is_tablespace_of_version(name, new_.version))
+                    return fail(ErrorCode::refused,
+                                fmt::format("the tablespace in {} already has {}, which PostgreSQL {} needs", location,
+                                            name, new_.version),
+                                "if no server uses that directory, move it away");
+        }
         return {};
     }
 

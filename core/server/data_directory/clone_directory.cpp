@@ -7,6 +7,7 @@
 
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
+#include "server/data_directory/used_places.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -34,15 +35,6 @@ Result<std::vector<std::string>> old_directories(const std::string& data_dir) {
     return found;
 }
 
-Result<void> empty_directory(const std::string& path) {
-    const auto names = names_in(path);
-    if (!names) return fail(names.error());
-    for (const auto& name : *names)
-        if (name != "lost+found")
-            if (auto removed = remove_tree(path + "/" + name); !removed) return removed;
-    return sync_directory(path);
-}
-
 // Where a link of the data directory leads to; empty: it is none, or leads to nothing.
 std::string outside(const std::string& path) {
     return is_link(path) && exists(path).value_or(false) ? real_place(path) : "";
@@ -50,24 +42,35 @@ std::string outside(const std::string& path) {
 
 // What lies outside and belongs to this copy alone. Another server of this machine may share a tablespace's place that
 // a person chose, as a standby that replayed CREATE TABLESPACE does: there nothing is removed.
-Result<void> remove_outside(const std::string& directory) {
-    for (const auto& name : names_in(directory + "/pg_tblspc").value_or(std::vector<std::string>{}))
-        if (const auto place = outside(directory + "/pg_tblspc/" + name); base_name(place).starts_with(own_prefix))
-            if (auto removed = remove_tree(place); !removed) return removed;
+Result<void> remove_outside(const std::string& directory, Paths in_use) {
+    const auto major = major_version(directory);
+    for (const auto& link : tablespace_links(directory)) {
+        const auto place = outside(link);
+        if (!base_name(place).starts_with(own_prefix)) continue;
+        // Until `pgcm upgrade --finish`, the other version's copy has its files there too.
+        if (major) std::ranges::copy(foreign_data_in(place, *major), std::back_inserter(in_use));
+        if (const auto kept = remove_unused(place, in_use); !kept) return fail(kept.error());
+    }
+
     const auto wal = outside(directory + "/pg_wal");
-    if (wal.empty()) return {};
-    if (base_name(wal).starts_with(own_prefix)) return remove_tree(wal);
-    const auto names = names_in(wal);
-    if (!names) return fail(names.error());
-    for (const auto& name : *names)
-        if (name != "lost+found" && !name.starts_with(own_prefix))
-            if (auto removed = remove_tree(wal + "/" + name); !removed) return removed;
-    return sync_directory(wal);
+    if (wal.empty() || !exists(wal).value_or(true)) return {};
+    std::ranges::copy(foreign_directories_in_wal(wal), std::back_inserter(in_use));
+    const auto kept =
+        base_name(wal).starts_with(own_prefix) ? remove_unused(wal, in_use) : empty_directory(wal, in_use);
+    return kept.map([](const Paths&) {});
 }
 
-Result<void> remove_copy(const std::string& directory) {
-    if (auto removed = remove_outside(directory); !removed) return removed;
-    return remove_tree(directory);
+Result<void> remove_copy(const ServerFiles& place, const std::string& directory) {
+    if (!exists(directory).value_or(true)) return {};
+    const auto in_use = places_in_use(place);
+    if (auto removed = remove_outside(directory, in_use); !removed) return removed;
+
+    const auto kept = remove_unused(directory, in_use);
+    if (!kept) return fail(kept.error());
+    if (kept->empty()) return {};
+    return fail(ErrorCode::refused,
+                fmt::format("cannot remove {}: {} is in use, or a mount point", directory, kept->front()),
+                "move it out of that directory");
 }
 
 }  // namespace
@@ -76,6 +79,20 @@ std::string own_place(const std::string& chosen, const std::string& stamp) {
     const auto place = without_trailing_slash(chosen);
     const bool is_own = base_name(place).starts_with(own_prefix);
     return fmt::format("{}/{}{}", is_own ? parent_of(place) : place, own_prefix, stamp);
+}
+
+std::string place_for_clone(const ServerFiles& place, const std::string& chosen, const std::string& stamp) {
+    const auto data_dir = resolved_path(place.data_dir), resolved = resolved_path(chosen);
+    if (!is_within(resolved, data_dir)) return own_place(chosen, stamp);
+    return own_place(data_dir + ".linked" + resolved.substr(data_dir.size()), stamp);
+}
+
+std::string wal_place_for_clone(const ServerFiles& place, const std::string& wal, const std::string& stamp,
+                                bool in_place) {
+    // pg_basebackup needs an empty directory.
+    const bool is_reusable = in_place && foreign_directories_in_wal(wal).empty() &&
+                             !is_within(resolved_path(wal), resolved_path(place.data_dir));
+    return is_reusable ? wal : place_for_clone(place, wal, stamp);
 }
 
 Result<void> move_wal(const std::string& directory, const std::string& to) {
@@ -127,15 +144,15 @@ bool is_restored_in_part(const ServerFiles& place) {
 }
 
 Result<void> discard_clone(const ServerFiles& place) {
-    if (auto removed = remove_copy(clone_path(place)); !removed) return removed;
+    if (auto removed = remove_copy(place, clone_path(place)); !removed) return removed;
     const auto standing = exists(real_place(place.data_dir));
     if (!standing) return fail(standing.error());
     // Without a data directory a complete clone is all there is: finish_swap() puts it in place.
-    return *standing ? remove_copy(ready_path(place)) : Result<void>{};
+    return *standing ? remove_copy(place, ready_path(place)) : Result<void>{};
 }
 
 Result<void> accept_clone(const ServerFiles& place) {
-    if (auto removed = remove_tree(ready_path(place)); !removed) return removed;
+    if (auto removed = remove_copy(place, ready_path(place)); !removed) return removed;
     return rename_durably(clone_path(place), ready_path(place));
 }
 
@@ -145,6 +162,7 @@ Result<void> swap_in(const ServerFiles& place, const std::string& stamp) {
     if (!ready) return fail(ready.error());
     if (!*ready) return fail("there is no complete clone at " + ready_path(place));
     if (auto idle = refuse_if_running(place); !idle) return idle;
+    if (auto safe = refuse_if_shared(place); !safe) return safe;
     const auto standing = exists(data_dir);
     if (!standing) return fail(standing.error());
     if (*standing) {
@@ -172,7 +190,7 @@ Result<int> discard_old(const ServerFiles& place, bool keep_first) {
     if (!found) return fail(found.error());
     if (keep_first && !found->empty()) found->erase(found->begin());
     for (const auto& path : *found)
-        if (auto removed = remove_copy(path); !removed) return fail(removed.error());
+        if (auto removed = remove_copy(place, path); !removed) return fail(removed.error());
     if (!found->empty())
         if (auto synced = sync_directory(parent_of(data_dir)); !synced) return fail(synced.error());
     return static_cast<int>(found->size());
@@ -182,8 +200,12 @@ Result<void> empty_in_place(const ServerFiles& place) {
     const auto data_dir = real_place(place.data_dir);
     if (auto idle = refuse_if_running(place); !idle) return idle;
     if (auto made = make_directory(data_dir); !made) return made;
-    if (auto removed = remove_outside(data_dir); !removed) return removed;
-    return empty_directory(data_dir);
+    if (auto safe = refuse_if_shared(place); !safe) return safe;
+
+    auto in_use = places_of_other_servers(data_dir);
+    in_use.insert(in_use.end(), {data_dir + "/lost+found", place.state_dir});
+    if (auto removed = remove_outside(data_dir, in_use); !removed) return removed;
+    return empty_directory(data_dir, in_use).map([](const Paths&) {});
 }
 
 }  // namespace pgcm::server

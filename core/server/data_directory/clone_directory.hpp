@@ -16,6 +16,13 @@ std::string clone_path(const ServerFiles& place);
 // own, below the one that a person chose: "/fast/pgcm-STAMP" for "/fast" and for "/fast/pgcm-EARLIER".
 std::string own_place(const std::string& chosen, const std::string& stamp);
 
+// own_place(), but never inside the data directory, which the clone replaces: "DATA_DIR.linked/x" stands for
+// "DATA_DIR/x".
+std::string place_for_clone(const ServerFiles& place, const std::string& chosen, const std::string& stamp);
+// The same for the directory that pg_wal links to. A clone in place reuses the directory if it holds only WAL.
+std::string wal_place_for_clone(const ServerFiles& place, const std::string& wal, const std::string& stamp,
+                                bool in_place);
+
 // Moves the pg_wal of a clone there, and leaves a symbolic link.
 Result<void> move_wal(const std::string& directory, const std::string& to);
 

@@ -11,6 +11,7 @@
 #include "server/data_directory/runtime_files.hpp"
 #include "server/data_directory/saved_wal.hpp"
 #include "server/data_directory/server_error.hpp"
+#include "server/data_directory/used_places.hpp"
 #include "server/data_directory/wal_archive.hpp"
 
 namespace pgcm::server {
@@ -245,6 +246,19 @@ asio::awaitable<Result<void>> DataDirectory::discard_configuration() {
 }
 asio::awaitable<Result<std::string>> DataDirectory::clone_path() {
     return call({}, server::clone_path, files());
+}
+asio::awaitable<Result<std::string>> DataDirectory::place_for_clone(std::string chosen, std::string stamp) {
+    return call({}, server::place_for_clone, files(), std::move(chosen), std::move(stamp));
+}
+asio::awaitable<Result<std::string>> DataDirectory::wal_place_for_clone(std::string wal, std::string stamp,
+                                                                        bool in_place) {
+    return call({}, server::wal_place_for_clone, files(), std::move(wal), std::move(stamp), in_place);
+}
+asio::awaitable<Result<std::string>> DataDirectory::rewind_hazard() {
+    return call({.while_progress = true}, server::rewind_hazard, files());
+}
+asio::awaitable<Result<std::string>> DataDirectory::replacement_hazard() {
+    return call({.while_progress = true}, server::replacement_hazard, files());
 }
 asio::awaitable<Result<void>> DataDirectory::discard_clone() {
     return call(long_change(), server::discard_clone, files());

@@ -56,7 +56,14 @@ class DataDirectory {
     asio::awaitable<Result<void>> adopt_configuration(std::string directory);
     asio::awaitable<Result<void>> discard_configuration();
 
+    asio::awaitable<Result<void>> set_own_files_aside();
+    asio::awaitable<Result<void>> restore_own_files();
+    asio::awaitable<Result<std::string>> rewind_hazard();
+    asio::awaitable<Result<std::string>> replacement_hazard();
+
     asio::awaitable<Result<std::string>> clone_path();
+    asio::awaitable<Result<std::string>> place_for_clone(std::string chosen, std::string stamp);
+    asio::awaitable<Result<std::string>> wal_place_for_clone(std::string wal, std::string stamp, bool in_place);
     asio::awaitable<Result<void>> make_place(std::string directory);
     asio::awaitable<Result<void>> move_wal(std::string directory, std::string to);
     asio::awaitable<Result<void>> discard_clone();

@@ -1,17 +1,12 @@
 #include "os/files.hpp"
 #include "server/data_directory/data_directory.hpp"
+#include "server/data_directory/used_places.hpp"
 
 namespace pgcm::server {
 namespace {
 
 std::string saved_set(const ServerFiles& place) {
     return place.state_dir + "/configuration";
-}
-
-bool is_configuration(const std::string& name) {
-    for (const auto* ending : {".conf", ".crt", ".key", ".crl", ".pem"})
-        if (name.ends_with(ending) && name.size() > std::string{ending}.size()) return true;
-    return false;
 }
 
 struct Kept {

@@ -35,7 +35,11 @@ asio::awaitable<Result<void>> Rejoin::place_outside(bool in_place) {
     const auto stamp = precise_stamp(data().clock().wall());
     tablespaces_.clear();
     wal_directory_ = survey_.wal_directory;
-    if (!in_place && !wal_directory_.empty()) wal_directory_ = own_place(survey_.wal_directory, stamp);
+    if (!wal_directory_.empty()) {
+        const auto wal = co_await data().wal_place_for_clone(wal_directory_, stamp, in_place);
+        if (!wal) co_return fail(wal.error());
+        wal_directory_ = *wal;
+    }
     const auto found = co_await primary_.get(
         "list the tablespaces of",
         "SELECT spcname, pg_catalog.pg_tablespace_location(oid) FROM pg_catalog.pg_tablespace WHERE"
@@ -43,7 +47,9 @@ asio::awaitable<Result<void>> Rejoin::place_outside(bool in_place) {
     if (!found) co_return fail(found.error());
     for (const auto& row : found->rows) {
         const auto there = row.at(1).value_or("");
-        tablespaces_.push_back({row.at(0).value_or(""), there, own_place(there, stamp)});
+        const auto here = co_await data().place_for_clone(there, stamp);
+        if (!here) co_return fail(here.error());
+        tablespaces_.push_back({row.at(0).value_or(""), there, *here});
     }
     co_return Result<void>{};
 }

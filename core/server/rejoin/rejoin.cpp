@@ -132,6 +132,13 @@ asio::awaitable<std::string> Rejoin::against_clone(RejoinMethod method) {
     co_return "";
 }
 
+// What the method would remove although it is in use, or not this server's; empty: nothing.
+asio::awaitable<std::string> Rejoin::hazard_of(RejoinMethod method) {
+    auto asked = method == RejoinMethod::rewind ? data().rewind_hazard() : data().replacement_hazard();
+    const auto hazard = co_await std::move(asked);
+    co_return hazard ? *hazard : hazard.error().what;
+}
+
 asio::awaitable<Result<std::vector<RejoinMethod>>> Rejoin::possible() {
     auto methods = settings().methods;
     if (request_.method == Method::clone) {
@@ -146,6 +153,7 @@ asio::awaitable<Result<std::vector<RejoinMethod>>> Rejoin::possible() {
         std::string reason = rewinds ? against_rewind() : "";
         if (rewinds && reason.empty()) reason = co_await against_the_fork();
         if (!rewinds) reason = co_await against_clone(method);
+        if (reason.empty()) reason = co_await hazard_of(method);
         if (reason.empty()) {
             possible.push_back(method);
             continue;

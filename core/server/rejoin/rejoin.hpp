@@ -25,6 +25,7 @@ class Rejoin {
     Done look_for_ourselves();
     std::string against_rewind() const;
     asio::awaitable<std::string> against_clone(RejoinMethod method);
+    asio::awaitable<std::string> hazard_of(RejoinMethod method);
     asio::awaitable<Result<std::vector<RejoinMethod>>> possible();
     Done by_any_method();
     Done retry_clone();
