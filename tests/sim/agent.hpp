@@ -131,6 +131,10 @@ class Agent {
     void promote(std::function<void(const Error*)> done);
     void await_promotion(std::function<void(const Error*)> done, int polls);
     void rejoin(int to, std::function<void(const Error*)> done);
+    void copy_from(int to, const std::function<void(const Error*)>& done, std::function<void()> copied);
+    void rewind_in_place(int to, const std::function<void(const Error*)>& done);
+    void clone_beside(int to, std::function<void(const Error*)> done);
+    void start_copy_of(int to, const std::function<void(const Error*)>& done);
     void start_server(bool as_standby, std::function<void(const Error*)> done);
 
     int number_of(const NodeName& name) const;

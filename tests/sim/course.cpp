@@ -69,6 +69,8 @@ void World::heal() {
 
 void World::run() {
     begin();
+    if (setting.liveness) return await_commits();
+
     // What PROTOCOL.md, "What is promised", says; and the time of a start, a rewind and a promotion.
     // A switchover whose target is lost is given up after a while of its own.
     const bool asked = std::any_of(scenario.faults.begin(), scenario.faults.end(),

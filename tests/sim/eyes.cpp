@@ -13,6 +13,7 @@ void Agent::call(int to, std::function<Came(Server&)> handle, std::function<void
         if (!std::exchange(*over, true)) done(came);
     };
     after(timeout > 0ms ? timeout : world_.setting.probe_timeout, [end] { end(Came::nothing); });
+    if (!world_.may_connect(node_, to)) return;
     world_.send(node_, to, [this, to, handle = std::move(handle), end, life = life_] {
         auto& server = world_.server(to);
         const auto& host = world_.host(to);

@@ -84,12 +84,18 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                 static const Error parted{ErrorCode::parted, "its WAL is not the primary's", {}};
                 const auto& source = world_.server(to);
                 const auto n = server.wal.size();
-                const bool same = n <= source.wal.size() && (n == 0 || server.wal[n - 1] == source.wal[n - 1]);
+                const bool same = n <= source.wal.size() && n >= source.oldest_kept &&
+                                  (n == 0 || server.wal[n - 1] == source.wal[n - 1]);
+                if (!world_.may_connect(node_, to)) return done(&failed);
                 // A source that is down has failed before the comparison.
                 if (compares && !same) return done(source.state == ServerState::up ? &parted : &failed);
                 world_.server(to).slots[static_cast<std::size_t>(node_)] = true;
                 server.slots = server.attached;  // what other standbys had here and do not use is dropped
-                world_.point_at(node_, to, mine_told(done));
+                if (same || compares) return world_.point_at(node_, to, mine_told(done));
+
+                // Without a comparison it only shows that no stream begins.
+                world_.point_at(node_, to, [](bool /*ended*/) {});
+                step(500ms, [done] { done(&failed); });
             });
         case ActionKind::detach:
             return step(8ms, [this, done] {
@@ -100,9 +106,8 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
         case ActionKind::adopt:
             return step(8ms, [this, done, node = number_of(*action.node)] {
                 auto& standby = world_.server(node);
-                const bool reached = world_.linked(node_, node) && world_.linked(node, node_) && world_.host(node).on &&
-                                     world_.host(node).paused == 0;
-                if (!reached || standby.state != ServerState::up || standby.primary) return done(&failed);
+                if (!world_.reaches(node_, node) || standby.state != ServerState::up || standby.primary)
+                    return done(&failed);
                 world_.server(node_).slots[static_cast<std::size_t>(node)] = true;
                 world_.point_at(node, node_, mine_told(done));
                 step(10s, [done] { done(&failed); });  // tcp_user_timeout, if the standby's host is lost meanwhile
@@ -227,43 +232,6 @@ void Agent::await_promotion(std::function<void(const Error*)> done, int polls) {
         if (server.state != ServerState::up || polls > 1000) return done(&failed);
         await_promotion(done, polls + 1);
     });
-}
-
-// pg_rewind or a clone: the old data are gone before the new ones are whole, in the worst case.
-void Agent::rejoin(int to, std::function<void(const Error*)> done) {
-    static const Error failed{ErrorCode::failed, "the source did not answer", {}};
-    const auto copy = [this, to, done] {
-        auto& server = world_.server(node_);
-        if (server.state != ServerState::down) return done(&failed);
-        server.rewinding = true;
-        step(world_.dice.between(50ms, 800ms), [this, to, done] {
-            auto& own = world_.server(node_);
-            auto& source = world_.server(to);
-            const bool reached = world_.linked(node_, to) && world_.linked(to, node_) && world_.host(to).on &&
-                                 world_.host(to).paused == 0 && source.writable();
-            if (own.state != ServerState::down || !reached) return done(&failed);
-            own.wal = source.wal;
-            own.timeline = source.timeline;
-            own.history = source.history;
-            own.replayed = own.wal.size();
-            own.standby_signal = true;
-            own.rewinding = false;
-            own.upstream = to;
-            own.names_itself = true;
-            own.slots.assign(own.slots.size(), false);  // neither pg_rewind nor a clone leaves any
-            source.slots[static_cast<std::size_t>(node_)] = true;
-            world_.start_server(node_);
-            step(15ms, [done] { done(nullptr); });
-        });
-    };
-    // Nothing is touched before the source has answered.
-    const auto& source = world_.server(to);
-    if (!world_.linked(node_, to) || !world_.linked(to, node_) || !source.writable())
-        return step(20ms, [done] { done(&failed); });
-    if (world_.server(node_).state == ServerState::down) return step(5ms, copy);
-    const bool by_hand = world_.commands[static_cast<std::size_t>(node_)].get() == this;
-    if (!world_.server(node_).primary && !by_hand) world_.rebuild_asked(node_, to);
-    world_.stop_server(node_, false, mine(of_this_work(copy)));
 }
 
 }  // namespace pgcm::sim

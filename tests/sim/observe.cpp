@@ -2,6 +2,9 @@
 
 namespace pgcm::sim {
 
+// An agent whose session has been silent for this long counts as absent.
+static constexpr Time agent_expiry = 10s;
+
 WallTime wall_of(const World& world, int host) {
     const auto& clock = world.hosts[static_cast<std::size_t>(host)].clock;
     return WallTime{std::chrono::duration_cast<std::chrono::microseconds>(
@@ -47,7 +50,8 @@ Observation observe(World& world, Server& server, int number) {
     if (const auto* order = world.order_at(server, FaultKind::switchover)) seen.switchover = order->switchover;
     seen.sessions.emplace();
     for (int i = 0; i < world.nodes(); ++i)
-        if (server.looks[static_cast<std::size_t>(i)]) {
+        if (server.looks[static_cast<std::size_t>(i)] &&
+            world.schedule.now() - server.looked_at[static_cast<std::size_t>(i)] < agent_expiry) {
             const auto session = agent_session(node_name(i));
             seen.sessions->push_back(session);
             seen.rules[session] = server.remarks[static_cast<std::size_t>(i)];

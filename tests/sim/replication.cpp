@@ -1,5 +1,6 @@
 // How WAL comes from one server to another, and what is acknowledged by that.
 #include <algorithm>
+#include <utility>
 
 #include "agent.hpp"
 #include "world.hpp"
@@ -45,6 +46,7 @@ void World::settle_waits(int node) {
 void World::acknowledge(int node, Record row) {
     const auto& s = server(node);
     acknowledged_.push_back({row, s.term});
+    if (schedule.now() - std::exchange(acknowledged_at_, schedule.now()) > 1s) committing_since_ = schedule.now();
     if (!setting.by_promises() || s.by_hand) return;
     if (!setting.strict && !writer_counts(node)) return;
     for (const auto& later : servers)
@@ -74,6 +76,7 @@ void World::ship(int from, int to) {
         auto& standby = server(to);
         const auto& sender = server(from);
         if (standby.state != ServerState::up || standby.streams_from != from || sender.life != life) return;
+        if (standby.stream_stalls || !may_connect(to, from)) return;
         standby.last_message = boot(to);
         for (auto i = standby.wal.size(); i < std::min(upto, sender.wal.size()); ++i)
             standby.wal.push_back(sender.wal[i]);
@@ -113,10 +116,12 @@ void World::attach(int node) {
     if (s.witness || s.state != ServerState::up || s.primary || s.promoting || !s.upstream) return;
     if (!s.waits_for_wal()) return;
     if (s.streams_from) {
-        if (boot(node) - s.last_message > 3s) server(node).streams_from.reset();  // wal_receiver_timeout
+        const Time wal_receiver_timeout = s.stream_stalls ? Time{1h} : Time{3s};
+        if (boot(node) - s.last_message > wal_receiver_timeout) server(node).streams_from.reset();
         return;
     }
     const int to = *s.upstream;
+    if (!may_connect(node, to)) return;
     send(node, to, [this, node, to, life = s.life] {
         auto& source = server(to);
         if (source.state != ServerState::up || source.witness) return;
@@ -127,7 +132,7 @@ void World::attach(int node) {
             if (standby.life != life || sender.life != source_life || standby.upstream != to || standby.promoting)
                 return;
             const auto n = standby.wal.size();
-            if (n > sender.wal.size() || standby.timeline > sender.timeline) return;
+            if (n > sender.wal.size() || n < sender.oldest_kept || standby.timeline > sender.timeline) return;
             if (n > 0 && standby.wal[n - 1] != sender.wal[n - 1]) {
                 if (standby.timeline == sender.timeline)
                     violated(name_of_host(node) + " streams from " + name_of_host(to) +
@@ -136,6 +141,7 @@ void World::attach(int node) {
             }
             take_timeline(standby, sender);
             standby.streams_from = to;
+            standby.stream_stalls = false;
             // Streaming begins with the segment, so that for a moment more was replayed than received.
             if (!standby.received) standby.received = n - n % records_a_segment;
             standby.last_message = boot(node);
@@ -145,9 +151,29 @@ void World::attach(int node) {
     });
 }
 
+// A slot retains WAL from its creation on, up to max_slot_wal_keep_size.
+void World::recycle_wal(int node) {
+    auto& s = server(node);
+    if (setting.wal_kept == 0 || s.state != ServerState::up) return;
+
+    const auto behind = [&](int records) {
+        return s.wal.size() - std::min(s.wal.size(), static_cast<std::size_t>(records));
+    };
+    auto needed = behind(setting.wal_kept);
+    for (std::size_t i = 0; i < s.slots.size(); ++i) {
+        if (!s.slots[i] || std::cmp_equal(i, node) || std::cmp_greater_equal(i, nodes()))
+            s.slot_at[i] = s.wal.size();
+        else if (s.attached[i])
+            s.slot_at[i] = s.flushed[i];
+        needed = std::min(needed, s.slot_at[i]);
+    }
+    s.oldest_kept = std::max({s.oldest_kept, needed, behind(3 * setting.wal_kept)});
+}
+
 void World::replication() {
     for (int i = 0; i < nodes(); ++i) {
         attach(i);
+        recycle_wal(i);
         auto& s = server(i);
         for (int to = 0; to < nodes(); ++to) {
             const auto at = static_cast<std::size_t>(to);

@@ -408,6 +408,59 @@ void draw_etcd_faults(Scenario& scenario, Time until) {
     }
 }
 
+Setting draw_liveness_setting(Dice& dice) {
+    auto s = draw_new_cluster(dice);
+    s.liveness = true;
+    s.repair_takes = pick(dice, std::vector{milliseconds{500}, s.ttl, 3 * s.ttl});
+    s.wal_kept = pick(dice, std::vector{0, 100, 100});
+    if (const Policy defaults; s.ttl == defaults.lease_ttl) {
+        s.suspect_after = defaults.suspect_after;
+        s.round_trip = pick(dice, std::vector{0ms, 30ms, 80ms, 150ms});
+    }
+    if (dice.chance(0.8)) return s;
+
+    s.strict = false;
+    s.sync = SyncMode::automatic;
+    s.two_syncs.clear();
+    s.nodes = pick(dice, std::vector{2, 3});
+    s.witnesses = 3 - s.nodes;
+    return s;
+}
+
+// Random faults, and then a random minority is abandoned: mostly while the cluster still deals with the last fault.
+Scenario draw_liveness(std::uint64_t seed) {
+    using K = FaultKind;
+    Dice dice{seed ^ 0x11FE};
+    Scenario scenario;
+    scenario.seed = seed;
+    const auto& s = scenario.setting = draw_liveness_setting(dice);
+    const int hosts = s.nodes + s.witnesses;
+
+    const Time settled = 2500ms + s.ttl;  // every vote counts
+    const Time until = settled + Time{dice.between(1s, 6s)};
+    for (int faults = dice.below(5); faults > 0; --faults) {
+        auto fault = draw_fault(dice, s, until, false);
+        if (dice.chance(0.05)) fault.kind = K::stall_stream, fault.lasts = 1h;
+        scenario.faults.push_back(fault);
+    }
+    draw_orders(scenario, until);
+
+    // It leaves a node behind that needs a repair.
+    const Fault outage{until, pick(dice, std::vector{K::crash_host, K::crash_host, K::isolate, K::pause_host}),
+                       dice.chance(0.7) ? the_primary : dice.below(s.nodes), 0, dice.between(500ms, 8s)};
+    scenario.faults.push_back(outage);
+
+    Time at = outage.at + dice.between(0s, outage.lasts + s.repair_takes + 1s);
+    for (int minority = (hosts - 1) / 2; minority > 0; --minority) {
+        const int how = dice.chance(0.5) ? static_cast<int>(Abandoned::dead) : 1 + dice.below(3);
+        scenario.faults.push_back({at, K::abandon, dice.chance(0.6) ? the_primary : dice.below(hosts), how, 0s});
+        at += dice.between(0s, 3s);
+    }
+    std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
+    scenario.heals_at = scenario.faults.back().at + 1s;
+    return scenario;
+}
+
 Scenario draw_calm(std::uint64_t seed) {
     using K = FaultKind;
     static const std::vector<K> bag{K::pause_host,    K::pause_agent, K::crash_agent, K::restart_agent, K::cut_both,
@@ -447,6 +500,7 @@ Scenario draw_calm(std::uint64_t seed) {
 
 Scenario draw(std::uint64_t seed, Worlds worlds) {
     if (worlds == Worlds::timers) return draw_without_lease(seed);
+    if (worlds == Worlds::liveness) return draw_liveness(seed);
     if (worlds == Worlds::calm) return draw_calm(seed);
     if (worlds == Worlds::growing) return draw_growing(seed);
     if (worlds == Worlds::witnessed) return draw_witnessed(seed);

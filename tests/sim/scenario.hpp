@@ -48,7 +48,11 @@ enum class FaultKind {
     pgcm_follow,
     change_rules,  // pgcm config set, begun on `node`; `other` is a RuleChange
     kill_command,  // of the membership change in progress, which is run again after `lasts`
+    abandon,       // the host is never repaired; `other` is an Abandoned
+    stall_stream,  // the replication connection of `node` stays open, but delivers nothing
 };
+// How a host stays for ever. Between hosts, a firewall may let connections through in one direction only.
+enum class Abandoned { dead, frozen, no_connections_in, no_connections_out };
 // Each switches between two values.
 enum class RuleChange { strict, count, mode, elsewhere, ttl, quorum };
 // What the membership versions of a world change besides the nodes.
@@ -98,7 +102,12 @@ struct Setting {
     std::string maintenance;  // after `pgcm pause NODE`: commits wait for them only as a last resort
     // Commits go on waiting by the old synchronous_standby_names for a while after the new ones are shown.
     bool late_names = false;
-    bool calm = false;  // nothing in it is a reason for a failover
+    // A minority is abandoned, and clients must commit again with the others (liveness.cpp).
+    bool liveness = false;
+    milliseconds round_trip{0};    // between two hosts, beyond that of a local network
+    milliseconds repair_takes{0};  // a rewind or a clone, at most; 0: less than any lease
+    int wal_kept = 0;              // records that a server keeps without a slot; 0: all
+    bool calm = false;             // nothing in it is a reason for a failover
     Reconfigured reconfigured = Reconfigured::nothing;
     bool strict_varies() const { return reconfigured >= Reconfigured::strict; }
     // Enough nodes promise a new primary that no commit is acknowledged without it: the lease of the old one may go on.
@@ -135,6 +144,7 @@ enum class Worlds {
     defaults,      // strict, as `pgcm init` and `pgcm join` leave a cluster; half of them with the default timings
     maintained,    // the same with a standby that is in maintenance or nofailover
     etcd,          // with the lease in etcd, also while that begins or ends
+    liveness,      // a minority stays broken, while repairs are slow, WAL is recycled and links are long
     calm,          // an hour with the default timings, and what every cluster must bear without a failover
 };
 Scenario draw(std::uint64_t seed, Worlds worlds = Worlds::usual);

@@ -71,6 +71,16 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.late_names = value == "1";
     else if (key == "reconfigured")
         s.reconfigured = from_name<Reconfigured>(value).value();
+    else if (key == "liveness")
+        s.liveness = value == "1";
+    else if (key == "round_trip")
+        s.round_trip = duration();
+    else if (key == "repair")
+        s.repair_takes = duration();
+    else if (key == "wal_kept")
+        s.wal_kept = std::stoi(value);
+    else if (key == "suspect")
+        s.suspect_after = duration();
     else if (key == "calm")
         s.calm = value == "1";
     else
@@ -111,6 +121,9 @@ std::string write(const Scenario& scenario) {
     if (s.etcd) out << " etcd=1";
     if (s.late_names) out << " late_names=1";
     if (s.reconfigured != Reconfigured::nothing) out << " reconfigured=" << name_of(s.reconfigured);
+    if (s.liveness)
+        out << " liveness=1 round_trip=" << s.round_trip.count() << " repair=" << s.repair_takes.count()
+            << " wal_kept=" << s.wal_kept << " suspect=" << s.suspect_after.count();
     if (s.calm) out << " calm=1";
     out << "\n";
     for (const auto& fault : scenario.faults)

@@ -67,6 +67,9 @@ struct Server {
     std::vector<std::size_t> flushed;  // of each standby, as its sender heard last
     std::vector<bool> attached;        // which standbys stream from here
     std::vector<bool> slots;           // on disk: which nodes have a physical slot here; nobody streams without one
+    std::vector<std::size_t> slot_at;  // on disk: from where each of them retains the WAL
+    std::size_t oldest_kept = 0;       // on disk: earlier records were recycled, and cannot be sent any more
+    bool stream_stalls = false;        // until the walreceiver connects again
     std::vector<Session> sessions;
     std::vector<bool> looks;           // of each node: its agent keeps a session to look with
     std::vector<std::string> remarks;  // of each node: what its agent said there last

@@ -30,6 +30,7 @@ World::World(const Scenario& what)
         server.flushed.assign(n, 0);
         server.attached.assign(n, false);
         server.slots.assign(n, i == 0);
+        server.slot_at.assign(n, 0);
         server.looks.assign(n, false);
         server.remarks.resize(n);
         server.backed_at.assign(static_cast<std::size_t>(setting.nodes), -1h);
@@ -59,6 +60,15 @@ bool World::linked(int from, int to) const {
     return from == to || cuts[static_cast<std::size_t>(from)][static_cast<std::size_t>(to)] <= 0;
 }
 
+bool World::may_connect(int from, int to) const {
+    return from == to || (host(from).abandoned != Abandoned::no_connections_out &&
+                          host(to).abandoned != Abandoned::no_connections_in);
+}
+
+bool World::reaches(int from, int to) const {
+    return may_connect(from, to) && linked(from, to) && linked(to, from) && host(to).on && host(to).paused == 0;
+}
+
 void World::on_host(int number, std::function<void()> what) {
     auto& there = host(number);
     if (!there.on) return;
@@ -74,6 +84,7 @@ void World::send(int from, int to, std::function<void()> what) {
     const bool slow = from != to && (host(from).slow_link || host(to).slow_link);
     if (slow && dice.chance(0.2)) return;
     if (slow) delay = dice.between(1ms, 300ms);
+    if (from != to) delay += Time{setting.round_trip} / 2;
     if (from != to) sent_.push_back(schedule.now());
     if (const auto fate = scenario.messages.find(sent_.size()); from != to && fate != scenario.messages.end()) {
         if (fate->second == Fate::lost) return;

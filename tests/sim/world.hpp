@@ -53,6 +53,7 @@ struct Host {
     HostClock clock;
     bool on = true;
     bool lost = false;  // for good, or its agent is
+    std::optional<Abandoned> abandoned;
     unsigned boots = 1;
     int paused = 0;  // how many pauses are in force
     std::vector<std::function<void()>> deferred;
@@ -139,6 +140,10 @@ class World {
     Server& server(int i) { return servers[static_cast<std::size_t>(i)]; }
     const Server& server(int i) const { return servers[static_cast<std::size_t>(i)]; }
     bool linked(int from, int to) const;
+    // Whether a firewall lets connections through that `from` opens.
+    bool may_connect(int from, int to) const;
+    // A program on one host gets answers from the other one now.
+    bool reaches(int from, int to) const;
     // Carries `what` from one host to another, if the links let it. A paused host takes it up when it wakes.
     void send(int from, int to, std::function<void()> what);
     // Does `what` on the host at that moment of its own clock, unless it was switched off in between.
@@ -229,6 +234,10 @@ class World {
     bool is_blind(int node) const { return host(node).crowded && host(node).disk_stuck; }
     void found_by_agent(int node, unsigned life, Time within);
     void heal();
+    void abandon(int node, Abandoned how);
+    void await_commits();
+    bool could_lose_commit() const;
+    void recycle_wal(int node);
     void pause_host(int host, bool clock_too, Time lasts);
     void wake(int host, bool clock_too);
     void replication();
@@ -283,6 +292,8 @@ class World {
         Term term;  // of the primary
     };
     std::vector<Acknowledged> acknowledged_;
+    Time acknowledged_at_{0};
+    Time committing_since_{0};  // without a noticeable pause, until acknowledged_at_
     Record next_row_ = 1;
     std::vector<std::string> story_;
     std::vector<Time> sent_;  // each message

@@ -1,0 +1,58 @@
+// While a majority is up, clients commit again without an operator, whatever became of the other hosts.
+#include <algorithm>
+#include <unordered_set>
+
+#include "agent.hpp"
+#include "world.hpp"
+
+namespace pgcm::sim {
+
+void World::abandon(int node, Abandoned how) {
+    const auto abandoned = std::ranges::count_if(hosts, [](const Host& other) { return other.abandoned.has_value(); });
+    if (count() - abandoned - 1 <= count() / 2) return;
+
+    auto& there = host(node);
+    there.abandoned = there.on ? how : Abandoned::dead;
+    there.lost = there.abandoned == Abandoned::dead || there.abandoned == Abandoned::frozen;
+    if (there.abandoned == Abandoned::dead) crash_host(node, 0ms);
+    if (there.abandoned == Abandoned::frozen) ++there.paused;
+    note(name_of_host(node) + " stays " + std::string(name_of(*there.abandoned)));
+}
+
+// The standstills that docs/failover.md lists.
+bool World::could_lose_commit() const {
+    std::vector<const Server*> intact;
+    for (int i = 0; i < nodes(); ++i)
+        if (!host(i).abandoned && !server(i).rewinding) intact.push_back(&server(i));
+
+    // Without sync.strict a primary acknowledges alone, so the newest timeline may be on an abandoned host only.
+    if (!setting.strict) {
+        const auto newest = std::ranges::max(servers, {}, &Server::timeline).timeline;
+        return std::ranges::none_of(intact, [&](const Server* s) { return s->timeline == newest; });
+    }
+
+    // A repair has overwritten the last copy that the majority had.
+    return std::ranges::none_of(intact, [&](const Server* s) {
+        const std::unordered_set<Record> rows(s->wal.begin(), s->wal.end());
+        return std::ranges::all_of(acknowledged_, [&](const Acknowledged& one) { return rows.contains(one.row); });
+    });
+}
+
+// Commits must go on for longer than a lease that is not renewed would last.
+void World::await_commits() {
+    const Time election = 2 * setting.ttl + setting.failover_after + 4 * setting.scan_period;
+    const Time repairs = (nodes() - 1) * Time{setting.repair_takes};  // one at a time, and the first may be in vain
+    const Time bound = election + repairs + setting.primary_start_timeout + 2 * Policy{}.follow_check_after;
+    const Time lasting = setting.ttl + 1s;
+
+    const auto mended = [this] { return std::max(mended_at_, scenario.heals_at); };
+    while (schedule.step(mended() + bound + lasting)) {
+        if (!healed_ || acknowledged_at_ < std::max(committing_since_, mended()) + lasting) continue;
+        for (int i = 0; i < nodes(); ++i)
+            if (writer_counts(i)) check_lost(i);
+        return;
+    }
+    if (!could_lose_commit()) violated("no client commits, though a majority is up");
+}
+
+}  // namespace pgcm::sim
