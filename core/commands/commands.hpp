@@ -55,8 +55,9 @@ struct PauseRequest {
 };
 
 // On any node's host: writes the pause on the primary, or takes it out there; what is so already is told, and fine.
-// Without a primary a pause can only be ended on this host, for its own agent. Error: refused where there is not one
-// primary (for resume: where there are several, or none and this host has no node); what the server says.
+// Without a primary a pause is ended through the local agent, for all agents in reach. Error: refused where there is
+// not one primary (for resume: where there are several, or none and this host has no agent); timeout, when an agent
+// stays paused; what the server says.
 Result<CommandResult> pause(config::Config config, const PauseRequest& request);
 
 // Has exactly one of the changes.

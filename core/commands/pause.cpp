@@ -1,11 +1,12 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <filesystem>
 
 #include "agent/journal_writer.hpp"
 #include "agent/state_store.hpp"
 #include "commands/shared.hpp"
-#include "failover/manual_checks.hpp"
+#include "model/agent_status.hpp"
 #include "monitor/observer.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
@@ -14,6 +15,31 @@
 
 namespace pgcm::commands {
 namespace {
+
+// Longer than the session of a lost host's agent remains visible on the other servers.
+constexpr milliseconds resume_timeout = 20s;
+
+bool runs_agent(const NodeName& node, const View& view) {
+    return std::ranges::any_of(view.servers(),
+                               [&](const Observation* server) { return has_session(*server, agent_session(node)); });
+}
+
+// The pause by which that node's agent abides. Standbys that lag may have different ones in their catalogs.
+std::optional<Pause> pause_for_agent(const NodeName& node, View view) {
+    view.local = node;
+    const auto pause = pause_of(view);
+    if (!pause || !holds(*pause, view) || reports_resumed(node, *pause, view)) return std::nullopt;
+    return pause;
+}
+
+// The nodes whose agents run and have not ended this pause.
+std::vector<std::string> paused_agents(const Pause& pause, const View& view) {
+    std::vector<std::string> nodes;
+    for (const auto* server : view.servers())
+        if (runs_agent(server->node, view) && pause_for_agent(server->node, view) == pause)
+            nodes.push_back(server->node.str());
+    return nodes;
+}
 
 class PauseCommand {
   public:
@@ -27,7 +53,7 @@ class PauseCommand {
         answer_.report = {answer_.action, request_.dry_run, {}};
         const auto serving = primaries(answer_.view, cluster_system(answer_.view));
         if (serving.size() > 1) co_return many_primaries();
-        if (serving.empty()) co_return without_primary();
+        if (serving.empty()) co_return co_await without_primary();
         co_return co_await on(*serving.front());
     }
 
@@ -88,29 +114,66 @@ class PauseCommand {
         co_return answer_;
     }
 
-    // There is nobody to write it to. What stands in this host's own catalog or state is ended here.
-    Result<CommandResult> without_primary() {
-        if (!request_.ends) return no_primary(answer_.view);
-        if (!config_.local)
-            return no_primary(answer_.view, "run `pgcm resume` on each node, starting with the best standby");
-        const auto pause = pause_of(answer_.view, agent::load_state(config_.state_dir, boot_id()).state.pause);
-        const auto what = fmt::format("resume on {} only, because there is no primary", config_.local->str());
-        if (!pause || !holds(*pause, answer_.view)) {
-            if (auto error = failed_login(answer_.view)) return fail(std::move(*error));
+    // The local pause comes last, because this host's marker holds only one.
+    std::vector<Pause> pauses_to_end() const {
+        const auto& view = answer_.view;
+        const auto own = pause_of(view, agent::load_state(config_.state_dir, boot_id()).state.pause);
+        std::vector<Pause> pauses;
+        for (const auto* server : view.servers()) {
+            const auto pause = runs_agent(server->node, view) ? pause_for_agent(server->node, view) : std::nullopt;
+            if (pause && pause != own && std::ranges::count(pauses, *pause) == 0) pauses.push_back(*pause);
+        }
+        if (own && holds(*own, view)) pauses.push_back(*own);
+        return pauses;
+    }
+
+    // No catalog can be written. The local agent reads a marker and reports it, and the other agents adopt it.
+    asio::awaitable<Result<CommandResult>> without_primary() {
+        const auto& view = answer_.view;
+        if (!request_.ends) co_return no_primary(view);
+        if (!config_.local) co_return no_primary(view, "run `pgcm resume` on the host of a node");
+
+        const std::string what = "resume the cluster through its agents, because there is no primary";
+        const auto pauses = pauses_to_end();
+        if (pauses.empty()) {
+            if (auto error = failed_login(view)) co_return fail(std::move(*error));
             tell(StepState::skipped, what, "it is not paused");
-            return answer_;
+            co_return answer_;
         }
-        if (!request_.dry_run) {
-            if (auto ready = agent::prepare_state_dir(config_.state_dir); !ready) return fail(ready.error());
-            if (auto written = agent::write_resume_marker(config_.state_dir, *pause); !written)
-                return fail(written.error());
+
+        for (const auto& pause : pauses)
+            if (auto ended = co_await end_through_agents(pause); !ended) co_return fail(ended.error());
+
+        auto detail = "it was paused " + words_of(pauses.back());
+        for (const auto& node : view.nodes)
+            if (!runs_agent(node.node, view)) detail += "; no agent of " + node.node.str() + " was reached";
+        tell(request_.dry_run ? StepState::planned : StepState::done, what, std::move(detail));
+        co_return answer_;
+    }
+
+    asio::awaitable<Result<void>> end_through_agents(Pause pause) {
+        auto waiting = paused_agents(pause, answer_.view);
+        if (!waiting.empty() && !runs_agent(*config_.local, answer_.view))
+            co_return fail(ErrorCode::refused,
+                           "cannot resume without a primary: the agent of " + config_.local->str() + " is not running",
+                           "start it, or run `pgcm resume` on " + waiting.front());
+        if (request_.dry_run) co_return Result<void>{};
+
+        if (auto ready = agent::prepare_state_dir(config_.state_dir); !ready) co_return ready;
+        if (auto written = agent::write_resume_marker(config_.state_dir, pause); !written) co_return written;
+
+        const auto deadline = clock_.now() + std::min(resume_timeout, config_.command_timeout);
+        while (!waiting.empty() && clock_.now() < deadline) {
+            co_await server::pause_for(200ms);
+            co_await observer_.look(false);
+            answer_.view = observer_.view();
+            waiting = paused_agents(pause, answer_.view);
         }
-        auto told = "it was paused " + words_of(*pause) + "; a new primary ends it for all";
-        // Nobody is elected while a paused agent keeps the lease for its own server.
-        if (const auto holder = failover::lease_holder(answer_.view, config_.policy); holder && holder != config_.local)
-            told += "; the agent of " + holder->str() + " has the lease: resume there, too";
-        tell(request_.dry_run ? StepState::planned : StepState::done, what, std::move(told));
-        return answer_;
+        if (waiting.empty()) co_return Result<void>{};
+
+        const auto names = fmt::format("{}", fmt::join(waiting, ", "));
+        co_return fail(ErrorCode::timeout, "could not confirm the end of the pause on " + names,
+                       "run `pgcm resume` on " + names + "; an agent of an earlier release needs that");
     }
 
     const config::Config& config_;

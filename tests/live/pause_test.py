@@ -59,8 +59,7 @@ class Pause(Scenario):
         refused = self.cluster.pgcm(first, "promote", "--yes").expect(5)
         self.assertIn("(paused)", refused.err)
         self.cluster.pgcm(first, "follow").expect(5)
-        self.assertIn("a new primary ends it for all", self.resume(first)["steps"][0]["detail"])
-        self.resume(second)
+        self.assertEqual(self.resume(second)["steps"][0]["state"], "done")
         told = self.cluster.pgcm(second, "history", "--json").expect(0).json["entries"]
         self.assertIn(("resume", "done", pwd.getpwuid(os.getuid()).pw_name),
                       [(entry["action"], entry["state"], entry["user"]) for entry in told if entry["kind"] == "operation"])
