@@ -5,6 +5,7 @@
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include "agent/source_addresses.hpp"
 #include "failover/alerts.hpp"
 #include "failover/decide.hpp"
 #include "failover/membership/change_checks.hpp"
@@ -12,6 +13,7 @@
 #include "failover/membership/recovery.hpp"
 #include "failover/readiness.hpp"
 #include "failover/switchover_cascade.hpp"
+#include "model/agent_status.hpp"
 #include "os/service_manager.hpp"
 #include "postgres/role_settings.hpp"
 
@@ -21,10 +23,6 @@ namespace {
 constexpr milliseconds inventory_period = 60s;
 void rethrow(const std::exception_ptr& bug) {
     if (bug) std::rethrow_exception(bug);
-}
-
-std::string status_message(const failover::Failover& failover, const Alerts& alerts) {
-    return failover::with_protocol_version(failover::with_host_alerts(failover.remark(), alerts));
 }
 
 }  // namespace
@@ -100,6 +98,14 @@ View Agent::look() {
     return view;
 }
 
+std::string Agent::status_message() const {
+    auto message = failover::with_host_alerts(failover_.remark(), own_alerts());
+    message = with_source_addresses(std::move(message), hba_updater_.source_addresses(), config_);
+    if (resumed_ && knows_pause([this](const Pause& pause) { return pause.since == *resumed_; }))
+        message = with_resumed(std::move(message), *resumed_);
+    return failover::with_protocol_version(std::move(message));
+}
+
 void Agent::learn(failover::Learned learned) {
     if (stopping_) return;
     begin(step(std::move(learned)));
@@ -145,7 +151,7 @@ failover::Output Agent::step(failover::Learned learned) {
         const bool closely = failover_.state().by_promises;
         observer_.prober().beat(closely ? std::optional(monitor::Heartbeat{limit / 5, limit}) : std::nullopt);
         host_checks_->refresh(began);
-        observer_.prober().say(status_message(failover_, own_alerts()));
+        observer_.prober().say(status_message());
     }
     if (output.look_now) {
         observer_.prober().kick();
@@ -261,16 +267,6 @@ void Agent::write_state(const State& state) {
 
 // --- running
 
-// While the cluster is paused.
-void Agent::look_for_resume() {
-    if (!action_executor_ || !failover_.state().pause) return;
-    around_.disk.submit([this, directory = config_.state_dir, post = poster_.post()] {
-        post([this, resumed = read_resume_marker(directory)] {
-            if (std::exchange(resumed_, resumed) != resumed) learn(failover::HostSeen{});
-        });
-    });
-}
-
 // Looks at the host at its own pace, and sooner when the local server is gone.
 asio::awaitable<void> Agent::keep_host_current() {
     while (!stopping_) {
@@ -282,7 +278,7 @@ asio::awaitable<void> Agent::keep_host_current() {
         const bool got_on = (at_work_ || unfinished_) && co_await look_at_operation();
         const auto& now = host_.latest();
         if (before.looked_at != now.looked_at || before.network != now.network || got_on) learn(failover::HostSeen{});
-        look_for_resume();
+        check_for_resume();
         if (stopping_) co_return;
         host_tick_.expires_after(scans_.until_next(around_.clock.now()));
         boost::system::error_code ignored;
@@ -306,7 +302,7 @@ asio::awaitable<void> Agent::watch() {
         }
     scans_ = {around_.clock.now(), config_.policy.scan_period};
     // Without a complete status message in its first probes, this agent would pass for one of an earlier release.
-    if (options_.for_real()) observer_.prober().say(status_message(failover_, own_alerts()));
+    if (options_.for_real()) observer_.prober().say(status_message());
     observer_.prober().start(
         scans_, inventory_period,
         [this](std::size_t, bool changed) {

@@ -52,6 +52,7 @@ class Agent {
     void learn(failover::Learned learned);
 
     View look();
+    std::string status_message() const;
     void publish(const failover::Turn& turn);
     void queue_probe_result(bool changed);
     void write_state(const State& state);
@@ -68,7 +69,8 @@ class Agent {
     asio::awaitable<void> test_witness_login(config::Witness witness);
     void schedule(std::optional<BootTime> at);
     asio::awaitable<void> keep_host_current();
-    void look_for_resume();
+    void check_for_resume();
+    bool knows_pause(const std::function<bool(const Pause&)>& matches) const;
     asio::awaitable<void> look_at_host(bool at_directory);
     asio::awaitable<LocalHost> inspect();
     asio::awaitable<bool> look_at_operation(milliseconds patience = 5s);  // whether it shows something new
@@ -104,8 +106,7 @@ class Agent {
     std::optional<FileLock> operation_lock_;
     JournalWriter journal_writer_;
     std::unique_ptr<Hooks> hooks_;  // null where none are run
-    HbaUpdater hba_updater_{io_.get_executor(), config_,     observer_.resolver(),
-                            around_.clock,      around_.log, around_.workers};
+    HbaUpdater hba_updater_{io_.get_executor(), config_, observer_, around_.clock, around_.log, around_.workers};
     PoolerKeeper poolers_{io_.get_executor(), config_, around_.clock, around_.log};
 
     failover::Failover failover_;
@@ -131,6 +132,7 @@ class Agent {
     asio::cancellation_signal abandon_;
     std::optional<WallTime> resumed_;   // the pause that `pgcm resume` ended on this host
     std::vector<Action> told_dry_run_;  // what a dry run has told that it would do
+    bool resume_marker_failed_ = false;
     bool stopping_ = false;
     bool stop_when_idle_ = false;
     std::optional<BootTime> members_asked_at_;                 // of the server that knows a newer list

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/child_call.hpp"
+#include "agent/source_addresses.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::agent {
@@ -13,7 +14,7 @@ namespace {
 
 constexpr milliseconds hba_timeout = 30s;
 constexpr milliseconds hba_poll_interval = 3s, hba_poll_interval_while_invited = 1s;
-// For changes that the database does not show: in the name service, the routes or the file itself.
+// For changes that the database does not show: in the name service or the file itself.
 constexpr milliseconds hba_refresh_interval = 60s;
 
 // Exists from a change of the file until the reload, so that the next agent reloads if this one is killed in between.
@@ -35,15 +36,25 @@ Result<bool> rewrite_hba_file(const HbaBlock& block) {
     return write_file(block.file, *text).map([] { return true; });
 }
 
+// May block on the name service.
+NodeHosts resolve_peers(const NodeHosts& hosts, const std::string& local_node) {
+    NodeHosts peers;
+    for (const auto& [node, host] : hosts)
+        if (node != local_node)
+            for (const auto& address : ip_addresses_of(host)) peers.emplace(node, address);
+    return peers;
+}
+
 }  // namespace
 
-HbaUpdater::HbaUpdater(const asio::any_io_executor& executor, const config::Config& config,
-                       postgres::Resolver& resolver, const Clock& clock, Log& log, WorkerLauncher* workers)
+HbaUpdater::HbaUpdater(const asio::any_io_executor& executor, const config::Config& config, monitor::Observer& observer,
+                       const Clock& clock, Log& log, WorkerLauncher* workers)
     : config_(config),
+      observer_(observer),
       clock_(clock),
       log_(log),
-      session_(executor, resolver),
-      admin_(executor, config, resolver, session_, clock, log, workers),
+      session_(executor, observer.resolver()),
+      admin_(executor, config, observer.resolver(), session_, clock, log, workers),
       timer_(executor),
       started_at_(clock.now()) {}
 
@@ -117,6 +128,13 @@ asio::awaitable<void> HbaUpdater::update() {
     auto& block = admission.block;
     if (has_admin_schema_) admin_.read_status(*result);
 
+    collect_source_addresses();
+    auto changes = admission.needs_maintenance ? admission_maintenance_sql(config_) : std::string{};
+    for (const auto& node : config_.nodes)
+        for (const auto& source : member_sources_)
+            if (source.first == node.name.str() && block.hosts.insert(source).second)
+                changes += record_address_sql(node, source.second);
+
     // Each new membership starts a new updater. A removed node must log in once more to learn of its removal.
     const auto grace_period = std::max<milliseconds>(10s, 5 * config_.policy.scan_period);
     block.keeps_old_entries = clock_.now() < started_at_ + grace_period;
@@ -125,25 +143,27 @@ asio::awaitable<void> HbaUpdater::update() {
         applied_ = done ? block : HbaBlock{};
         applied_at_ = clock_.now();
     }
-    if (!admission.is_primary) co_return;
+    if (admission.is_primary && !changes.empty()) co_await query(std::move(changes));
+}
 
-    auto changes = admission.needs_maintenance ? admission_maintenance_sql(config_) : std::string{};
-    for (const auto& address : source_addresses_)
-        if (!block.hosts.contains({block.local_node, address}))
-            changes += record_address_sql(*config_.find(*config_.local), address);
-    if (!changes.empty()) co_await query(std::move(changes));
+// Does not block: the peers' names are resolved already.
+void HbaUpdater::collect_source_addresses() {
+    source_addresses_ = source_addresses_towards(peer_addresses_);
+    for (const auto& address : source_addresses_) member_sources_.emplace(config_.local->str(), address);
+    member_sources_.merge(reported_source_addresses(observer_.view(), config_));
 }
 
 asio::awaitable<bool> HbaUpdater::apply(HbaBlock block) {
-    const auto rewrite = [block]() -> Result<std::string> {
+    const auto rewrite = [block, hosts = member_hosts(config_)]() -> Result<std::string> {
         const auto reload = rewrite_hba_file(block);
         if (!reload) return fail(reload.error());
-        return nlohmann::json{{"reload", *reload}, {"sources", source_addresses_towards(block.hosts)}}.dump();
+        return nlohmann::json{{"reload", *reload}, {"peers", resolve_peers(hosts, block.local_node)}}.dump();
     };
     const auto output = co_await in_child(rewrite);
     if (!output) co_return false;
     const auto rewritten = nlohmann::json::parse(*output);
-    rewritten.at("sources").get_to(source_addresses_);
+    rewritten.at("peers").get_to(peer_addresses_);
+    source_addresses_ = source_addresses_towards(peer_addresses_);
     if (!rewritten.at("reload").get<bool>()) co_return true;
 
     const auto reloaded = co_await query("SELECT pg_reload_conf()");

@@ -8,17 +8,20 @@
 #include "agent/admin/service.hpp"
 #include "agent/admission.hpp"
 #include "agent/log.hpp"
+#include "monitor/observer.hpp"
 
 namespace pgcm::agent {
 
 class HbaUpdater {
   public:
     // The references outlive it.
-    HbaUpdater(const boost::asio::any_io_executor& executor, const config::Config& config, postgres::Resolver& resolver,
+    HbaUpdater(const boost::asio::any_io_executor& executor, const config::Config& config, monitor::Observer& observer,
                const Clock& clock, Log& log, WorkerLauncher* workers);
 
     void start();  // needs a local node
     void stop();
+    // From which this host connects to the other members.
+    const std::set<std::string>& source_addresses() const { return source_addresses_; }
 
   private:
     template <class T>
@@ -28,6 +31,7 @@ class HbaUpdater {
     Task<bool> was_set_up_by_init();
     Task<void> connect(postgres::Conninfo conninfo);
     Task<void> update();
+    void collect_source_addresses();
     Task<bool> apply(HbaBlock block);
     // Both are empty after a failure, which they log.
     Task<std::optional<postgres::Table>> query(std::string sql);
@@ -36,6 +40,7 @@ class HbaUpdater {
     void warn(const Error& error);
 
     const config::Config& config_;
+    const monitor::Observer& observer_;
     const Clock& clock_;
     Log& log_;
     postgres::Session session_;
@@ -44,7 +49,9 @@ class HbaUpdater {
     boost::asio::cancellation_signal cancel_;
     BootTime started_at_, applied_at_{};
     HbaBlock applied_;
+    NodeHosts peer_addresses_;  // of the other members, as last resolved
     std::set<std::string> source_addresses_;
+    NodeHosts member_sources_;  // of all members; they stay admitted while a member's agent is out of reach
     std::string last_warning_;
     bool has_schema_ = false, has_admin_schema_ = false;
     bool stopped_ = false;

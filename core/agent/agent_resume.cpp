@@ -1,0 +1,35 @@
+// Ends a pause while there is no primary to remove it from the catalog (PROTOCOL.md, "Pause").
+#include "agent/agent.hpp"
+#include "agent/state_store.hpp"
+#include "model/agent_status.hpp"
+
+namespace pgcm::agent {
+
+// The pause may have reached only the catalog of another node.
+bool Agent::knows_pause(const std::function<bool(const Pause&)>& matches) const {
+    if (const auto& own = failover_.state().pause; own && matches(*own)) return true;
+    return last_view_ && std::ranges::any_of(last_view_->servers(), [&](const Observation* server) {
+               return server->pause && matches(*server->pause);
+           });
+}
+
+// Another agent's report goes into this host's marker, so that the pause stays ended if that host is lost too.
+void Agent::check_for_resume() {
+    if (!action_executor_ || !knows_pause([](const Pause&) { return true; })) return;
+
+    auto adopted = failover_.state().pause;
+    const bool is_news = adopted && resumed_ != adopted->since && options_.for_real() && last_view_ &&
+                         any_agent_reports_resumed(*adopted, *last_view_);
+    if (!is_news) adopted.reset();
+
+    around_.disk.submit([this, adopted, directory = config_.state_dir, post = poster_.post()] {
+        const auto written = adopted ? write_resume_marker(directory, *adopted) : Result<void>{};
+        post([this, written, resumed = read_resume_marker(directory)] {
+            const bool failed_before = std::exchange(resume_marker_failed_, !written);
+            if (!written && !failed_before) around_.log.say(Level::error, "pause", written.error().what);
+            if (std::exchange(resumed_, resumed) != resumed) learn(failover::HostSeen{});
+        });
+    });
+}
+
+}  // namespace pgcm::agent

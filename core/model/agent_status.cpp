@@ -1,0 +1,62 @@
+#include "model/agent_status.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "model/promise.hpp"
+
+namespace pgcm {
+namespace {
+
+constexpr std::string_view resumed_key = "resumed";
+
+std::string resumed_value(WallTime since) {
+    return std::to_string(std::chrono::floor<milliseconds>(since).time_since_epoch().count());
+}
+
+}  // namespace
+
+std::string with_status_value(std::string message, std::string_view key, std::string_view value) {
+    if (value.empty()) return message;
+    if (word_in(message).empty()) message += " |";
+    return fmt::format("{} {}={}", message, key, value);
+}
+
+std::string_view status_value(std::string_view message, std::string_view key) {
+    const auto prefix = fmt::format(" {}=", key);
+    const auto at = message.find(prefix);
+    if (at == std::string_view::npos) return {};
+
+    const auto rest = message.substr(at + prefix.size());
+    return rest.substr(0, rest.find(' '));
+}
+
+std::vector<std::string_view> status_messages(const NodeName& node, const View& view) {
+    const auto session = agent_session(node);
+    const auto system = cluster_system(view);
+    std::vector<std::string_view> messages;
+    for (const auto* server : view.servers()) {
+        if (server->reach != Reach::accepting || other_system(*server, system)) continue;
+        if (const auto found = server->rules.find(session); found != server->rules.end())
+            messages.emplace_back(found->second);
+    }
+    return messages;
+}
+
+std::string with_resumed(std::string message, WallTime since) {
+    return with_status_value(std::move(message), resumed_key, resumed_value(since));
+}
+
+bool reports_resumed(const NodeName& node, const Pause& pause, const View& view) {
+    const auto value = resumed_value(pause.since);
+    return std::ranges::any_of(status_messages(node, view),
+                               [&](std::string_view message) { return status_value(message, resumed_key) == value; });
+}
+
+bool any_agent_reports_resumed(const Pause& pause, const View& view) {
+    return std::ranges::any_of(view.servers(),
+                               [&](const Observation* server) { return reports_resumed(server->node, pause, view); });
+}
+
+}  // namespace pgcm
