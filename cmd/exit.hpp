@@ -1,5 +1,5 @@
 #pragma once
-// The exit codes; the table of CLI.md and pgcm(1).
+// The exit codes; pgcm(1) lists them.
 
 #include "model/alert.hpp"
 #include "model/error.hpp"
@@ -15,23 +15,6 @@ enum Exit : int {
     refused = 5,
     busy = 6,
     interrupted = 130,
-};
-
-struct ExitMeaning {
-    int code;
-    std::string_view meaning;
-};
-// In pgcm-codes(7).
-inline constexpr std::array exit_meanings{
-    ExitMeaning{done, "what was asked for is done; status: the cluster is healthy"},
-    ExitMeaning{failed, "it was tried and did not work, or a deadline passed"},
-    ExitMeaning{usage, "the command line, the configuration or a file that was given is wrong; nothing was changed"},
-    ExitMeaning{degraded, "status: the cluster works, but there is an alert; pooler list: a pooler has a problem"},
-    ExitMeaning{no_primary, "status: there is no primary, or more than one"},
-    ExitMeaning{refused, "refused by a safety rule, which the message names; nothing was changed"},
-    ExitMeaning{busy, "another pgcm already works on this node, or another operation is planned"},
-    ExitMeaning{interrupted,
-                "SIGINT ended it, or its planned operation was cancelled; watch and serve end with 0 on it"},
 };
 
 constexpr int exit_of(ErrorCode code) {

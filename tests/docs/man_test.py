@@ -1,4 +1,4 @@
-"""The manual: well-formed, and complete in exit codes, rules, alerts and keys of the configuration."""
+"""The manual: well-formed, and complete in exit codes, HTTP paths and keys of the configuration."""
 import pathlib
 import re
 import tempfile
@@ -6,14 +6,8 @@ import unittest
 
 import told
 
-PAGES = sorted((told.ROOT / "man").iterdir())
 # Values that depend on the rest of the file; the manual tells how.
 NO_FIXED_DEFAULT = {"failover.quorum", "cluster.name", "node.name", "node.conninfo"}
-
-
-def enumerators(path, kind):
-    body = re.search(rf"enum (?:class )?{kind}[^{{]*{{(.*?)}};", told.read(path), re.S).group(1)
-    return re.findall(r"^\s*(\w+)", re.sub(r"//.*", "", body), re.M)
 
 
 def items(page, macro="Cm"):
@@ -56,7 +50,7 @@ def same_value(a, b):
 
 class Manual(unittest.TestCase):
     def test_lint(self):
-        for page in PAGES:
+        for page in told.MAN_PAGES:
             said = told.run("mandoc", "-T", "lint", "-W", "style", page)
             text = said.stdout + said.stderr
             # Whether other manuals are installed, and indexed, is no fault of the page.
@@ -65,10 +59,15 @@ class Manual(unittest.TestCase):
             self.assertEqual(left, [], page.name)
 
     def test_references_between_pages_lead_somewhere(self):
-        names = {page.name for page in PAGES}
-        for page in PAGES:
+        names = {page.name for page in told.MAN_PAGES}
+        for page in told.MAN_PAGES:
             for name, part in re.findall(r"^\.Xr (pgcm\S*) (\d)", page.read_text(), re.M):
                 self.assertIn(f"{name}.{part}", names, page.name)
+
+    def test_references_to_docs_lead_somewhere(self):
+        for page in told.MAN_PAGES:
+            for name in re.findall(r"Pa ([\w-]+\.md)", page.read_text()):
+                self.assertTrue((told.ROOT / "docs" / name).exists(), f"{page.name}: {name}")
 
     def test_exit_codes(self):
         codes = set(re.findall(r"^\s*\w+ = (\d+),", told.read("cmd/exit.hpp"), re.M))
@@ -76,19 +75,8 @@ class Manual(unittest.TestCase):
         table = re.search(r"\.Sh EXIT STATUS\n(.*?)\.El", told.read("man/pgcm.1"), re.S).group(1)
         self.assertEqual(set(re.findall(r"^\.It (\d+)", table, re.M)), codes)
 
-    def test_every_rule_is_explained(self):
-        rules = enumerators("core/model/decision.hpp", "Rule")
-        self.assertGreater(len(rules), 40)
-        self.assertEqual(sorted(items("pgcm-watch.1")), sorted(rules))
-        self.assertLessEqual(set(items("pgcm-elect.1")), set(rules))
-
-    def test_every_alert_is_explained(self):
-        codes = enumerators("core/model/alert.hpp", "AlertCode")
-        self.assertGreater(len(codes), 15)
-        self.assertEqual([code for code in items("pgcm-status.1")], codes)
-
     def test_every_reach_is_explained(self):
-        reaches = set(enumerators("core/model/observation.hpp", "Reach")) - {"unknown"}
+        reaches = set(told.enumerators("core/model/observation.hpp", "Reach")) - {"unknown"}
         self.assertEqual(set(items("pgcm-probe.1")), reaches)
 
     def test_every_path_of_http_is_explained(self):

@@ -7,6 +7,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PGCM = os.environ.get("PGCM") or sys.exit("set PGCM to the binary")
+MAN_PAGES = sorted((ROOT / "man").iterdir())
 BARE = {"PATH": "/usr/bin:/bin", "LC_ALL": "C.UTF-8", "HOME": "/nonexistent"}
 
 
@@ -27,6 +28,16 @@ def output(*command, **more):
 
 def read(path):
     return (ROOT / path).read_text(encoding="utf-8")
+
+
+def enumerators(path, kind):
+    body = re.search(rf"enum (?:class )?{kind}\b[^{{]*{{(.*?)}};", read(path), re.S).group(1)
+    return re.findall(r"^\s*(\w+)", re.sub(r"//.*", "", body), re.M)
+
+
+def man_section(page, title):
+    """The mdoc source between this heading and the next."""
+    return re.search(rf"^\.Sh {title}\n(.*?)^\.Sh ", read(f"man/{page}"), re.S | re.M).group(1)
 
 
 def section(text, title):
