@@ -4,6 +4,9 @@ import unittest
 
 import told
 
+# pgcm(1) describes these once. A command's page has them only to say more.
+COMMON = {"--dry-run": "-n", "--yes": "-y"}
+
 
 def documented(page):
     """{"--dry-run": "-n"} from the ".It Fl n , Fl -dry-run" lines of a page."""
@@ -23,12 +26,14 @@ class Flags(unittest.TestCase):
         self.assertEqual(told.CONFIG_PARTS, ["check", "show", "set", "unset", "import", "init", "haproxy", "pgbouncer"])
 
     def test_global_flags(self):
-        self.assertEqual(documented("pgcm.1"), told.GLOBAL)
+        self.assertEqual(documented("pgcm.1"), told.GLOBAL | COMMON)
 
     def test_flags_of_commands(self):
         for name in told.COMMANDS:
             with self.subTest(name):
-                self.assertEqual(documented(f"pgcm-{name}.1"), told.OWN_OF_PAGES[name])
+                own = told.OWN_OF_PAGES[name]
+                common = {long: short for long, short in COMMON.items() if long in own}
+                self.assertEqual(common | documented(f"pgcm-{name}.1"), own)
 
     def test_commands_in_the_overview(self):
         listed = re.search(r"\.Sh COMMANDS\n(.*?)\.Sh ", told.read("man/pgcm.1"), re.S).group(1)
