@@ -54,7 +54,7 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
             std::make_unique<LeaseExecutor>(io, config_, around_, options_.dry_run, observer_.resolver(), failover_,
                                             [this](failover::Learned learned) { learn(std::move(learned)); });
         action_executor_->lease = {[this] { return failover_.may_promote(around_.clock.now()); },
-                                   [this] { return failover_.lease()->seen(around_.clock.now()).term; },
+                                   {},
                                    [this](const NodeName& to) { learn(failover::HandsOver{to}); },
                                    [this] { return failover_.hands_over(); },
                                    {}};
@@ -62,8 +62,11 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
             return failover::cascading_standbys(*view.local_node(), view, failover_.state(), config_.policy);
         };
     }
+    action_executor_->lease.term = [this] { return failover_.promotion_term(around_.clock.now()); };
     action_executor_->lease.spares_vote = [this] {
-        return failover::spares_vote(look(), failover_.state(), config_.policy);
+        const auto view = look();
+        return failover::spares_vote(view, failover_.state(), config_.policy) ||
+               failover::keeps_vote_by_proxy(view, failover_.state(), config_.policy);
     };
     if (options_.dry_run) return;
     host_checks_.emplace(io, config_);

@@ -8,6 +8,8 @@
 
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/promises.hpp"
+#include "failover/stuck_server.hpp"
 #include "model/assert.hpp"
 #include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
@@ -79,7 +81,10 @@ class LocalExecutor final : public ActionExecutor {
             case ActionKind::set_retry_interval:
             case ActionKind::set_replay_delay:
             case ActionKind::set_standby_slots: co_return co_await alter_system(site, action);
-            case ActionKind::give_way: co_return co_await give_way(site);
+            case ActionKind::give_way: co_return co_await stop(site);
+            case ActionKind::stop:
+                if (action.value == failover::orphaned_backends) co_return co_await kill_orphans(site);
+                co_return co_await stop(site);
             case ActionKind::restart: co_return co_await restart(site, view);
             case ActionKind::sync_slots:
                 if (dry_run_) co_return "would copy the logical slots of the primary";
@@ -148,12 +153,21 @@ class LocalExecutor final : public ActionExecutor {
     }
 
     // In a fast shutdown the standbys receive all WAL. A sick host may not come to its end.
-    asio::awaitable<Result<std::string>> give_way(server::Site& site) {
+    asio::awaitable<Result<std::string>> stop(server::Site& site) {
         if (dry_run_) co_return "would stop the local server";
         const auto patience = std::min<milliseconds>(site.command_timeout, 15s);
         const auto stopped = co_await site.server.stop(server::StopMode::fast, patience);
         if (!stopped) co_return fail(stopped.error());
         co_return "the local server is stopped";
+    }
+
+    // The next start is a crash recovery anyway, and a busy backend may not react to another signal.
+    asio::awaitable<Result<std::string>> kill_orphans(server::Site& site) {
+        if (dry_run_) co_return "would kill the backends of the dead postmaster";
+        const auto now = local_node_.data().clock().now();
+        const auto killed = co_await site.server.fence(now, now, now + site.command_timeout);
+        if (!killed) co_return fail(killed.error());
+        co_return "no process of the local server is left";
     }
 
     // Without votes only the word of the old primary keeps two from serving. Our server may not have replayed the
@@ -212,6 +226,10 @@ class LocalExecutor final : public ActionExecutor {
                                       local_node_.rebuild_lock(lease.spares_vote),
                                       copied_standby(view)};
         request.after_conflict = serves || cause == failover::lost_conflict;
+        request.notes_acknowledged = true;
+        if (local != nullptr) request.wal_term = failover::term_of(*local);
+        if (const auto* source = view.find(to); local != nullptr && source != nullptr && local->role == Role::standby)
+            request.is_behind_fork = local->timeline < source->timeline && diverged(*local, *source) == false;
         co_return told(co_await server::rejoin(site, std::move(request)));
     }
 

@@ -12,10 +12,10 @@ namespace pgcm::agent {
 
 namespace asio = boost::asio;
 
-// What an action asks of the lease's rules while it runs. All are empty where no lease is used.
+// What an action asks of the lease's rules while it runs. Most are empty where no lease is used.
 struct LeaseCalls {
     std::function<bool()> may_promote;                  // judged just before pg_promote is called
-    std::function<Term()> term;                         // of the lease
+    std::function<Term()> term;                         // for the marker of a promotion
     std::function<void(const NodeName& to)> hand_over;  // the server is proven stopped: the lease goes to that node
     std::function<bool()> hands_over;                   // it still does
     std::function<bool()> spares_vote;                  // the local standby can be stopped now

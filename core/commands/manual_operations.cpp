@@ -15,6 +15,7 @@
 #include "failover/manual_checks.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
+#include "failover/proxy_vote.hpp"
 #include "failover/sync_names.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
@@ -166,7 +167,8 @@ class Command {
     // Refuses, or lets the reasons stand as overridden.
     Result<void> weigh(const NodeName& to) {
         const auto& view = answer_.view;
-        if (needs_lease() && accepts_as(Role::standby, *view.local_node()) && !failover::reaches_majority(view))
+        if (needs_lease() && accepts_as(Role::standby, *view.local_node()) &&
+            !failover::majority_can_vote(view, config_.policy))
             return fail(ErrorCode::refused,
                         answer_.action +
                             ": no majority of the voters is reachable, so the agent would fence the new primary "

@@ -7,6 +7,7 @@
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/proxy_vote.hpp"
 #include "failover/readiness.hpp"
 #include "failover/rules.hpp"
 #include "failover/sync_names.hpp"
@@ -266,13 +267,15 @@ class Assessment {
         };
         const auto unknown =
             count([](const Observation& voter) { return voter.reach != Reach::accepting || !voter.vote; });
-        const auto in_reach = count([](const Observation& voter) {
-            return voter.reach == Reach::accepting && !(voter.vote && voter.vote->stranger);
+        const auto in_reach = count([&](const Observation& voter) {
+            return can_vote(voter, view_, policy_) && !(voter.vote && voter.vote->stranger);
         });
         const Fact needed{"needed", majority_of(policy_.voters())};
         if (in_reach < majority_of(policy_.voters()))
             raise(AlertCode::lease_no_majority, Severity::critical, {},
                   {{"within_reach", in_reach}, {"voters", static_cast<std::int64_t>(policy_.voters())}, needed});
+        else if (auto blocked = assess_election(view_, policy_))
+            alerts_.push_back(std::move(*blocked));
         for (const auto* primary : serving_)
             // Votes that cannot be seen from here may well be its own.
             if (const auto held = held_by(primary->node); held + unknown < majority_of(policy_.voters()))

@@ -166,6 +166,7 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
     if (state.operation) {
         context.say(Rule::operation_running, view.local, {{"operation", *state.operation}});
         wish_during(context, *state.operation);
+        abandon_hopeless_rejoin(context);
         return std::move(context.decision);
     }
     // By the newer list others may make a majority. The agent is about to read it.
@@ -181,7 +182,7 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
     }
     if (auto pause = paused(view, state))
         decide_paused(context, std::move(*pause));
-    else if (answers_rebuild(context))
+    else if (stop_stuck_server(context) || answers_rebuild(context))
         context.look_again(view.at + policy.scan_period);
     else if (local->reach != Reach::accepting)
         decide_down(context);

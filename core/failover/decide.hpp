@@ -19,6 +19,9 @@ inline constexpr std::string_view lost_conflict = "conflict";
 // The value of a follow() where both standbys have WAL of the same promotion, and the other one has no less.
 inline constexpr std::string_view has_no_less = "has_no_less";
 
+// The sqlstate of a server that starts up or shuts down. That ends by itself, unlike a full server's rejections.
+inline constexpr std::string_view cannot_connect_now = "57P03";
+
 // The sqlstate ("admin_shutdown") of a local server that shuts down and waits until its clients have left: maybe for
 // ever.
 inline constexpr std::string_view waits_for_clients = "57P01";

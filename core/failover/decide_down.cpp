@@ -272,6 +272,7 @@ void decide_down(DecisionContext& context) {
     if (view.host->rewinding) {
         context.say(Rule::broken_by_rewind, local.node);
         if (primary != nullptr) context.act(ActionKind::rejoin, primary->node);
+        if (serving.empty() && state.by_promises) promise_without_data(context);
         return;
     }
     const bool was_primary = view.host->directory_role == DataDirectoryRole::primary;

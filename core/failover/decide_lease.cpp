@@ -6,6 +6,8 @@
 #include "failover/lease_validity.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/proxy_vote.hpp"
+#include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 
 namespace pgcm::failover {
@@ -18,10 +20,10 @@ std::optional<NodeName> holder_elsewhere(const DecisionContext& context) {
 }
 
 // The voters that could give their vote to this node now. The lock of a holder that nobody reaches may become free.
-int within_reach(const View& view) {
+int within_reach(const View& view, const Policy& policy) {
     int count = 0;
     for (const auto* voter : view.voters()) {
-        if (voter->reach != Reach::accepting) continue;
+        if (!can_vote(*voter, view, policy)) continue;
         const bool open = !voter->vote || !voter->vote->holder || voter->vote->holder == view.local;
         const auto* holder = open ? nullptr : view.find(*voter->vote->holder);
         if (open || (holder != nullptr && holder->reach != Reach::accepting)) ++count;
@@ -146,9 +148,10 @@ bool fences_unleased(DecisionContext& context) {
 // full is alive, unless its disk hangs: then those who fill it are our own looks.
 bool gave_up_on(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    constexpr std::string_view starting = "57P03";
     const bool hangs = view.host && view.host->disk_stalled;
-    const bool opens = local.sqlstate != starting && local.sqlstate != waits_for_clients;
+    if (is_system_error(local.sqlstate) && state.local_started_at) return true;  // a restart has not helped
+
+    const bool opens = local.sqlstate != cannot_connect_now && local.sqlstate != waits_for_clients;
     const bool alive = local.reach == Reach::rejecting && opens && !hangs;
     if (local.reach == Reach::accepting || alive || !state.local_down_since) return false;
     const auto since = std::max(*state.local_down_since, state.local_started_at.value_or(BootTime{}));
@@ -237,7 +240,7 @@ void wish_during(DecisionContext& context, const std::string& operation) {
     }
     // A switchover may come back until it hands over. Who gives way has a successor to choose first.
     const bool keeps = runs(ActionKind::promote) || runs(ActionKind::start) || runs(ActionKind::switchover) ||
-                       runs(ActionKind::give_way) || runs(ActionKind::restart);
+                       runs(ActionKind::give_way) || runs(ActionKind::restart) || runs(ActionKind::stop);
     if (keeps && has_lease(context)) return keep_lease(context);
     wish(context, LeaseWishKind::none);
 }
@@ -266,9 +269,9 @@ bool may_lead(DecisionContext& context) {
     const auto* seen = leader ? view.find(*leader) : nullptr;
     if (!in_hand && seen != nullptr && seen->reach == Reach::accepting)
         return gives_up(Rule::lease_held_elsewhere, leader);
-    if (!view.lease || (!in_hand && within_reach(view) < context.needed()))
+    if (!view.lease || (!in_hand && within_reach(view, policy) < context.needed()))
         return gives_up(Rule::lease_out_of_reach, {},
-                        {{"within_reach", within_reach(view)}, {"needed", context.needed()}});
+                        {{"within_reach", within_reach(view, policy)}, {"needed", context.needed()}});
     const auto& lease = *view.lease;
     if (lease.slept) return gives_up(Rule::host_slept, local.node);
     if (waits_after_failure(context, ActionKind::promote)) return wish(context, LeaseWishKind::none), false;
@@ -362,6 +365,13 @@ bool can_spare_vote(DecisionContext& context) {
     context.say(Rule::vote_needed, local.node, {{"others", others}, {"needed", context.needed()}});
     if (view.at < until) context.look_again(until);
     return false;
+}
+
+bool prepare_repair(DecisionContext& context) {
+    if (!context.under_lease()) return true;
+
+    context.decision.says.repairing = context.policy.find_copy(context.local.node) == nullptr;
+    return keeps_vote_by_proxy(context.view, context.state, context.policy) || can_spare_vote(context);
 }
 
 }  // namespace pgcm::failover

@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "failover/conflict.hpp"
+#include "failover/contact.hpp"
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/repair.hpp"
 #include "failover/sickness.hpp"
 #include "failover/sync_names.hpp"
 
@@ -76,7 +78,7 @@ bool has_cut_stream(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto* candidate = policy.find(state.promise->to);
     const bool turned = candidate != nullptr && points_at(local, *candidate);
-    return state.cut_for == state.promise->term && (local.detached || turned);
+    return state.cut_for == state.promise->term && (local.detached || turned || awaits_new_source(view, state));
 }
 
 // The standby can go on with the candidate's WAL at once: both have that of one promotion, and the candidate no less.
@@ -91,10 +93,16 @@ bool can_turn(const DecisionContext& context, const NodeName& to) {
            local.timeline == candidate->timeline && !other_mark(local.mark, candidate->mark);
 }
 
+// No commit that this node has acknowledged lies beyond it; empty: not known.
+std::optional<Progress> vouched_for(const DecisionContext& context) {
+    if (awaits_new_source(context.view, context.state)) return context.view.host->acknowledged;
+    return progress_of(context.local, context.state);
+}
+
 // Without the term of the local WAL, only the position on a timeline of the same number can be compared.
 bool has_no_less_wal(const DecisionContext& context, const Observation& candidate, const Progress& reached) {
     const auto& local = context.local;
-    if (const auto own = progress_of(local, context.state)) return reached >= *own;
+    if (const auto own = vouched_for(context)) return reached >= *own;
     return candidate.timeline == local.timeline && reached.lsn >= position(local);
 }
 
@@ -135,6 +143,7 @@ bool leaves_it_to_candidate(DecisionContext& context) {
 void learn_term_from_candidate(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     context.say(Rule::promotion_unknown, local.node);
+    context.decision.says.abstains = true;
     if (!state.promise || !local.detached || state.parted_from == state.promise->to) return;
 
     const auto* candidate = view.find(state.promise->to);
@@ -175,6 +184,7 @@ bool better_candidate_asks(const DecisionContext& context, const Election& elect
 // The best standby's turn, or that of the next one with the same data if it does nothing.
 bool may_ask_now(DecisionContext& context, const Election& election, BootTime lost_at) {
     const auto& [view, state, policy, local, serving, decision] = context;
+    if (state.no_majority_since) return false;  // its term would only outbid a candidate that can get the lease
     if (election.winner == local.node) return true;
     if (!election.winner) return false;
     // Nobody gets in the way of a switchover.
@@ -292,7 +302,60 @@ bool has_promises(DecisionContext& context, const Progress& own, bool handed) {
     return false;
 }
 
+// This node may have forgotten a promise. After the lock delay, the candidate that had it has no lease any more.
+bool waits_for_forgotten_promise(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const auto until = state.no_primary_since.value_or(view.at) + ripening(policy.lease_ttl);
+    if (!state.memory_lost || view.at >= until) return false;
+
+    context.wait(Rule::memory_lost, until);
+    return true;
+}
+
+// Without the announcement, standbys that get the new timeline but not its marker could never promise again.
+void promote_with_announcement(DecisionContext& context) {
+    const auto term = term_to_announce(context);
+    const bool detach_failed = context.state.not_before.contains(std::string(name_of(ActionKind::detach)));
+    if (term == 0 && !detach_failed) return context.act(ActionKind::detach, context.local.node);
+
+    context.act(ActionKind::promote, context.local.node);
+    context.decision.says.promotes = term;  // the probe that begins now publishes it
+}
+
+// A promotion can take less time than one probe over a long link, so its announcement lasts a little longer.
+bool was_just_promoted(const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const bool is_own_promotion = state.promotes && state.promotes->term == state.asked && state.asked_at;
+    return is_own_promotion && state.serving_since && view.at < *state.serving_since + policy.probe_timeout;
+}
+
+void give_promise(DecisionContext& context, const Promise& promise) {
+    context.say(Rule::promises_to_candidate, promise.to, {{"term", std::int64_t{promise.term}}});
+    context.decision.promises = promise;
+}
+
 }  // namespace
+
+void promise_without_data(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    context.look_again(view.at + soon);
+    if (waits_for_forgotten_promise(context)) return;
+
+    const auto limit = vouched_for(context);
+    context.decision.says.misses = limit.has_value();
+    if (const auto asks = limit ? best_asking(context) : std::nullopt) return give_promise(context, asks->promise);
+
+    const auto has_all = [&](const Observation& node) {
+        const auto reached = word_of(node.node, context.view, context.policy).value_or(Word{}).reached;
+        return limit && accepts_as(Role::standby, node) && (!reached || reached >= limit);
+    };
+    if (std::ranges::any_of(view.nodes, has_all)) return;
+
+    Facts facts;
+    if (limit) facts = {{"term", std::int64_t{limit->term}}, {"lsn", to_string(limit->lsn)}};
+    context.say(Rule::candidate_lacks_wal, local.node, std::move(facts));
+    context.decision.says.abstains = true;
+}
 
 void wish_promised(DecisionContext& context) {
     wish(context, LeaseWishKind::seek);
@@ -306,6 +369,9 @@ void say_word(DecisionContext& context) {
     word.sick = sickness(view, state);
     word.unelected = is_unelected(view, state, serving);
     word.promoting = !context.under_lease() && state.operation == name_of(ActionKind::promote);
+    word.repairing = context.under_lease() && is_under_repair(view, state);
+    word.no_majority = is_without_majority(view, state, policy);
+    word.stalls = state.stalls;
     const auto can = can_promise(view, policy);
     word.can_promise = can.value_or(state.by_promises);
     word.unsure = !can && !word.can_promise;
@@ -317,7 +383,7 @@ void say_word(DecisionContext& context) {
     // node could return to the primary before it.
     const bool is_unused = bound_by(state) < state.asked;
     if (!serving.empty() && is_unused && !may_be_promoted_yet(context)) word.free = state.asked;
-    const auto reached = progress_of(local, state);
+    const auto reached = vouched_for(context);
     const bool is_promoted = state.operation == name_of(ActionKind::promote);
     // Others would ask in the place of a candidate that falls silent.
     const bool adopts = serving.empty() && state.operation == name_of(ActionKind::adopt);
@@ -328,6 +394,7 @@ void say_word(DecisionContext& context) {
         word.reached = reached;
         return;
     }
+    if (was_just_promoted(context)) word.promotes = state.asked;
     // The promise holds as long as no primary of its term or a later one was followed.
     const bool bound = state.promise && bound_by(state) == state.promise->term &&
                        (!state.follows || state.follows->term < state.promise->term);
@@ -376,18 +443,14 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
     context.look_again(view.at + election_interval(context, lost_at + 40 * soon));
     const bool handed = awaits_hand_over(context, lost_at);
     if (!handed && (agent_sees_to_it(context) || still_receives(context))) return;
-    // This node may have forgotten a promise. After that time the candidate that had it has no lease any more.
-    if (const auto until = lost_at + ripening(policy.lease_ttl); state.memory_lost && view.at < until)
-        return context.wait(Rule::memory_lost, until);
+    if (const auto until = primary_expected_until(context); until && !handed)
+        return context.wait(Rule::primary_may_return, *until);
+    if (waits_for_forgotten_promise(context)) return;
     if (!position(local)) return context.say(Rule::position_unknown, local.node);
     context.decision.says.misses = true;
     if (view.lease && view.lease->locked_since && view.lease->term == state.asked) wish_promised(context);
     const auto asks = best_asking(context);
-    if (asks && !may_be_promoted_yet(context)) {
-        context.say(Rule::promises_to_candidate, asks->promise.to, {{"term", std::int64_t{asks->promise.term}}});
-        context.decision.promises = asks->promise;
-        return;
-    }
+    if (asks && !may_be_promoted_yet(context)) return give_promise(context, asks->promise);
     if (asks && policy.managed && view.at >= lost_at + ripening(policy.lease_ttl))
         return cancel_promotion(context, asks->promise.term);
 
@@ -405,10 +468,8 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
         if (state.vetoed) context.say(Rule::hook_vetoed, local.node, {{"message", *state.vetoed}});
         if (policy.mode == FailoverMode::manual && !handed)
             context.say(Rule::manual_mode, local.node);
-        else if (has_promises(context, *own, handed) && may_lead(context) && sync_ready) {
-            context.act(ActionKind::promote, local.node);
-            context.decision.says.promotes = term_to_announce(context);  // the look that begins now tells it
-        }
+        else if (has_promises(context, *own, handed) && may_lead(context) && sync_ready)
+            promote_with_announcement(context);
     } else if (election.winner) {
         wish(context, LeaseWishKind::none);  // its turn, not ours
     }

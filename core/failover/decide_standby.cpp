@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <array>
 
+#include "failover/contact.hpp"
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
@@ -55,7 +57,7 @@ void wait_for_stream(DecisionContext& context, const Observation& primary) {
     const bool untried = state.promise && state.promise->to == primary.node;
     if (since < (untried ? soon_enough : policy.follow_check_after)) return;
     if (lost) {
-        if (policy.managed && can_spare_vote(context))
+        if (policy.managed && prepare_repair(context))
             context.act(ActionKind::rejoin, primary.node, std::string(wal_is_missing));
     } else {
         // Its slot may be gone, or it points elsewhere unseen. Following anew mends both, and begins a new wait.
@@ -113,7 +115,7 @@ void leave_history(DecisionContext& context, const Observation& primary) {
     if (!policy.managed || (newer && !was_elected_with_all_commits(context, primary))) return;
     if (!leads_by_lease(context, primary))
         context.say(Rule::primary_without_lease, primary.node);
-    else if (can_spare_vote(context))
+    else if (prepare_repair(context))
         return context.act(ActionKind::rejoin, primary.node, std::string(promoted_itself ? lost_conflict : ""));
     // Where it points there may be another history of our timeline by now, which nothing would keep out.
     if (local.upstream) context.act(ActionKind::detach, local.node);
@@ -143,6 +145,7 @@ void follow_primary(DecisionContext& context, const Observation& primary) {
     const bool parted = awaits || (!streaming && state.parted_from == primary.node);
     if (parted || diverged(local, primary).value_or(false)) return leave_history(context, primary);
     if (streaming) {
+        if (restart_stalled_stream(context, primary)) return;
         context.say(Rule::follows, primary.node);
         if (policy.find_copy(local.node) == nullptr) keep_slots_synced(context, primary);
         return keep_name(context, primary);
@@ -240,6 +243,24 @@ void take_free_locks(DecisionContext& context, BootTime lost_at) {
     context.decision.wish.quietly = winner == local.node;
 }
 
+// A reason why a standby is not eligible that lasts until a lost node returns.
+bool shows_missing_wal(const Reason& reason) {
+    constexpr std::array rules{Rule::older_than_last_seen, Rule::other_mark, Rule::lag_over_max,
+                               Rule::standbys_missing};
+    return std::ranges::count(rules, reason.rule) > 0;
+}
+
+// The best standby cannot get the lease. Once this one has all of its WAL, the election passes it over.
+void catch_up_if_cut_off(DecisionContext& context, const Observation& best) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (!reports_no_majority(best, view, policy)) return;
+
+    if (state.parted_from == best.node)
+        context.decision.says.abstains = true;
+    else if (!points_at(local, *policy.find(best.node)))
+        context.act(ActionKind::follow, best.node);
+}
+
 void without_primary(DecisionContext& context, bool sync_ready) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto lost_at = state.no_primary_since.value_or(view.at);
@@ -261,9 +282,11 @@ void without_primary(DecisionContext& context, bool sync_ready) {
     if (const auto alive = sign_of_life(view, state, policy); alive && alive->fades_at)
         context.look_again(*alive->fades_at);
     for (const auto& candidate : election.candidates)
-        if (candidate.node == local.node)
+        if (candidate.node == local.node) {
             context.decision.reasons.insert(context.decision.reasons.end(), candidate.reasons.begin(),
                                             candidate.reasons.end());
+            context.decision.says.abstains = std::ranges::any_of(candidate.reasons, shows_missing_wal);
+        }
 
     if (state.memory_lost && !sees_enough_nodes(view, policy))
         context.say(Rule::memory_lost, local.node);
@@ -277,6 +300,7 @@ void without_primary(DecisionContext& context, bool sync_ready) {
             context.act(ActionKind::promote, local.node);
     } else if (election.winner) {
         wish(context, LeaseWishKind::none);  // its turn, not ours
+        catch_up_if_cut_off(context, *view.find(*election.winner));
     }
     const bool seeks = context.decision.wish.kind == LeaseWishKind::seek;
     context.decision.wish.soon = seeks && handed;

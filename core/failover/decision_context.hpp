@@ -82,6 +82,18 @@ void wish_promised(DecisionContext& context);
 // There is no primary to be followed: asks for promises, or gives one.
 void elect_by_promises(DecisionContext& context, bool sync_ready);
 
+// The same for a node whose data directory a repair has left unusable: it only gives promises.
+void promise_without_data(DecisionContext& context);
+// Until when an election waits for a last primary that may only be stalled or cut off; empty: it does not
+// (contact.cpp).
+std::optional<BootTime> primary_expected_until(const DecisionContext& context);
+
+// Fences a running rejoin whose source is no longer the primary (repair.cpp).
+void abandon_hopeless_rejoin(DecisionContext& context);
+// Both return true if they decided on an action (stuck_server.cpp).
+bool stop_stuck_server(DecisionContext& context);
+bool restart_stalled_stream(DecisionContext& context, const Observation& primary);
+
 // The local primary has been sick for sick_after, and a standby is healthier (sickness.cpp).
 bool gives_way_as_sick(DecisionContext& context);
 // A sick standby gives the others as much time as a start may take, unless it is the only one that can take over. One
@@ -96,6 +108,8 @@ void wish(DecisionContext& context, LeaseWishKind kind, std::optional<NodeName> 
 
 // The local server can be down for a while: without its vote the others still make a majority.
 bool can_spare_vote(DecisionContext& context);
+// The same for a repair, during which the agent can vote by proxy. Announces the repair to the primary's agent.
+bool prepare_repair(DecisionContext& context);
 
 // --- by the state of the local server
 

@@ -2,6 +2,8 @@
 
 #include <limits>
 
+#include "failover/contact.hpp"
+#include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/sickness.hpp"
@@ -9,9 +11,6 @@
 
 namespace pgcm::failover {
 namespace {
-
-// Server is starting up or shutting down; not for ever, other than a server that is full or keeps us out.
-constexpr std::string_view cannot_connect_now = "57P03";
 
 std::int64_t ms(nanoseconds duration) {
     return to_ms(duration).count();
@@ -42,6 +41,17 @@ bool has_no_agent(const Observation& node, const View& view, const State& state,
     return view.at >= lost_at + patience;
 }
 
+// A standby that cannot get the lease must not hold up the others. Without promises it may have the only copy of a
+// commit, so another standby has to catch up with it first.
+bool is_passed_over(const Observation& node, const View& view, const State& state, const Policy& policy) {
+    const auto has_no_less = [&](const Observation& other) {
+        return accepts_as(Role::standby, other) && !reports_no_majority(other, view, policy) &&
+               std::pair{other.timeline, position(other)} >= std::pair{node.timeline, position(node)};
+    };
+    return reports_no_majority(node, view, policy) &&
+           (state.by_promises || std::ranges::any_of(view.nodes, has_no_less));
+}
+
 // Everything but the comparison with the others.
 Reasons hindrances(const Observation& node, const View& view, const State& state, const Policy& policy) {
     Reasons reasons;
@@ -60,6 +70,7 @@ Reasons hindrances(const Observation& node, const View& view, const State& state
     if (const auto system = cluster_system(view, state.system_identifier); other_system(node, system))
         against(Rule::system_differs, system_facts(*node.system_identifier, *system));
     if (has_no_agent(node, view, state, policy)) against(Rule::agent_missing);
+    if (is_passed_over(node, view, state, policy)) against(Rule::lease_out_of_reach);
     const auto reached = position(node);
     if (!reached || !node.timeline) {
         against(Rule::position_unknown);

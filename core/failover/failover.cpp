@@ -3,6 +3,7 @@
 #include "failover/decide.hpp"
 #include "failover/invariants.hpp"
 #include "failover/promises.hpp"
+#include "failover/repair.hpp"
 #include "failover/rules.hpp"
 #include "failover/update_state.hpp"
 
@@ -33,6 +34,8 @@ Failover::Failover(Policy policy, State remembered, LeaseRecord inherited, bool 
       inherited_postmaster_(inherited.postmaster_pid),
       inherited_unleased_(inherited.unleased_since) {
     state_.operation.reset();  // it ended with the last agent, and nothing would report its end to this one
+    state_.rejoin_source.reset();
+    state_.in_contact_at.reset();  // the time without an agent is no stall
     // The candidate may have been promoted with another term since.
     if (state_.promotes && state_.promotes->postmaster_pid == 0) state_.promotes.reset();
     said_.can_promise = state_.by_promises;
@@ -49,6 +52,7 @@ Output Failover::step(const Input& input) {
     const auto now = input.view.at;
     Output out;
     const char* cause = std::visit([&](const auto& learned) { return learn(learned, now, out); }, input.learned);
+    count_proxy_votes(input.view);
     if (const char* news = lease_news(now, out); cause == nullptr) cause = news;
     // Before all nodes were looked at there is nothing to judge.
     const auto servers = input.view.servers();
@@ -57,7 +61,7 @@ Output Failover::step(const Input& input) {
     out.wake_at = look_again_at_;
     // Together with the probes, so that an idle primary's agent wakes once in a scan_period, not again for each voter.
     if (lease_ && state_.serving_since && std::holds_alternative<ScanPeriodOver>(input.learned)) lease_->renew_all(now);
-    use_lease(now, out);
+    use_lease(input.view, out);
     return out;
 }
 
@@ -102,6 +106,7 @@ const char* Failover::learn(const ActionEnded& ended, BootTime now, Output& out)
     waiting_.clear();
     busy_ = false;
     state_.operation.reset();
+    state_.rejoin_source.reset();
     state_.hands_over_to.reset();
     state_.hands_over_since.reset();
     acted_at_ = now;
@@ -146,15 +151,19 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
     if (has_come_through(turn.view)) settle_what_helped(turn.decision);
     // A probe from before a repoint may show a stream from the candidate, while the node acknowledges to a primary.
     if (!is_outcome_unseen(turn.view)) promise(turn.decision, now);
-    say(turn.decision.says, now, out);
+    say(with_proxy_items(turn.decision.says, turn.view), now, out);
     auto actions = to_begin(turn.view, turn.decision);
     if (!actions.empty() && is_ready_for(actions.front(), turn.view)) {
         waiting_.assign(actions.begin() + 1, actions.end());
         std::erase_if(waiting_, [&](const Action& next) { return !is_ready_for(next, turn.view); });
         if (actions.front().kind == ActionKind::give_way) state_.gave_way = turn.view.taken_at;
+        if (actions.front().kind == ActionKind::promote) highest_seen_ = highest_term(turn.view, state_, policy_);
         begin(std::move(actions.front()), now, out);
     }
     look_again_at_ = turn.decision.look_again_at;
+    // A proxy vote takes several probes to renew, and must not expire in between.
+    if (said_.repairing || said_.proxy_request)
+        look_again_at_ = std::min(look_again_at_.value_or(BootTime::max()), now + policy_.scan_period / 4);
     if (look_again_at_) look_again_at_ = std::max<BootTime>(*look_again_at_, now + 1ms);
     // What the others had received before the primary was lost tells nothing.
     if (had_primary && state_.no_primary_since) look(now, out);
@@ -168,7 +177,12 @@ Decision Failover::decide_on(View& view, double random) {
         view.lease = lease_->seen(view.at);
     }
     const bool was_in_vain = state_.starts_in_vain > 0;
+    const auto last_primary = state_.last_primary;
     state_ = update_state(state_, view, policy_);
+    if (lease_) show_proxy_votes(view, policy_, proxy_voter_.update(view, state_, policy_));
+    // Failures with the last primary say nothing about the next one.
+    if (last_primary != state_.last_primary)
+        for (const auto kind : {ActionKind::follow, ActionKind::rejoin}) settled(kind);
     state_.promises_kept = keeps_promises(stored_, state_);
     if (lease_) remember_unleased(view);
     newest_seen_.reset();
@@ -216,7 +230,10 @@ void Failover::say(const Word& word, BootTime now, Output& out) {
     const auto before = std::exchange(said_, word);
     remark_ = remark_of(policy_, word);
     const auto news = [](const Word& status) {
-        return std::tuple{status.misses, status.promoting, status.promise, status.reached.has_value()};
+        return std::tuple{status.misses,    status.promoting,
+                          status.promise,   status.reached.has_value(),
+                          status.repairing, status.proxy_request.has_value(),
+                          status.proxy_vote};
     };
     if (news(word) != news(before)) look(now, out);
 }
@@ -250,7 +267,9 @@ bool Failover::keeps_what_binds() const {
 // A probe of the local node from before the end of the last action does not show its outcome.
 bool Failover::is_outcome_unseen(const View& view) const {
     const auto* local = view.local_node();
-    return local != nullptr && local->asked_at < acted_at_;
+    // A rejoin may have completed the data directory, and the server may have acknowledged commits since.
+    const bool shows_old_repair = awaits_new_source(view, state_) && view.host->looked_at < acted_at_;
+    return (local != nullptr && local->asked_at < acted_at_) || shows_old_repair;
 }
 
 // The actions that may begin now: none while others run or before their outcome was seen. Fencing waits for nothing.
@@ -280,6 +299,7 @@ void Failover::begin(Action action, BootTime now, Output& out) {
     } else {
         busy_ = true;
         state_.operation = std::string(name_of(action.kind));
+        state_.rejoin_source = action.kind == ActionKind::rejoin ? action.node : std::nullopt;
         promotes_since_ = newest_seen_;
         began_at_ = now;
         if (action.kind == ActionKind::promote) {

@@ -2,6 +2,7 @@
 // Everything that the agent of one node decides. It reads no clock, socket, file or random number: step() is told what
 // the agent has learned, and returns what is to be done. `pgcm watch` and the simulator carry out the same Output.
 
+#include "failover/proxy_vote.hpp"
 #include "failover/quorum_lease.hpp"
 #include "model/decision.hpp"
 #include "model/state.hpp"
@@ -109,6 +110,8 @@ class Failover {
     bool may_promote(BootTime now);
     // With the margin that a fence needs; true where no lease is used.
     bool has_lease(BootTime now) const;
+    // For the marker of the promotion that is under way: the term of the lease, or without one a term above all seen.
+    Term promotion_term(BootTime now) const { return lease_ ? lease_->seen(now).term : highest_seen_ + 1; }
     // In a switchover: nobody was seen to have started the local server since HandsOver.
     bool hands_over() const { return state_.hands_over_to.has_value(); }
 
@@ -162,8 +165,11 @@ class Failover {
     void settled(ActionKind kind);
 
     const char* lease_news(BootTime now, Output& out);
-    void use_lease(BootTime now, Output& out);
-    void ask_voter(std::size_t voter, BootTime now, Output& out);
+    void count_proxy_votes(const View& view);
+    Word with_proxy_items(Word word, const View& view);
+    void use_lease(const View& view, Output& out);
+    void ask_voter(std::size_t voter, const View& view, Output& out);
+    std::optional<BootTime> proxy_answer(std::size_t voter, const View& view) const;
     void keep_lease_file(BootTime now, Output& out);
     void tell_lease(const View& view);
     void judge_inheritance(const View& view);
@@ -193,7 +199,11 @@ class Failover {
     Word said_;
     std::string remark_;
 
+    Term highest_seen_ = 0;  // of all terms, when the last promotion began
+
     std::optional<QuorumLease> lease_;
+    ProxyVoter proxy_voter_;
+    ProxyRequests proxy_requests_;
     struct LeaseKey {
         bool locked = false, valid = false, slept = false;
         Term higher = 0;

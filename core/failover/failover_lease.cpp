@@ -45,14 +45,44 @@ const char* Failover::lease_news(BootTime now, Output& out) {
     return key != before ? "lease" : nullptr;
 }
 
-void Failover::use_lease(BootTime now, Output& out) {
-    if (!lease_) return;
-    keep_lease_file(now, out);
-    for (std::size_t voter = 0; voter < may_have_session_.size(); ++voter) ask_voter(voter, now, out);
+// When the request was made that the agent of this voter has answered in place of its server; empty: it has not.
+std::optional<BootTime> Failover::proxy_answer(std::size_t voter, const View& view) const {
+    if (voter >= policy_.nodes.size() || !lease_->requested_term(view.at)) return std::nullopt;
+    return proxy_requests_.answered_by(policy_.nodes[voter].name, view, policy_);
 }
 
-void Failover::ask_voter(std::size_t voter, BootTime now, Output& out) {
+void Failover::count_proxy_votes(const View& view) {
+    for (std::size_t voter = 0; voter < may_have_session_.size(); ++voter) {
+        const auto asked = proxy_answer(voter, view);
+        const auto question = asked ? lease_->ask(voter, view.at) : std::nullopt;
+        if (question) lease_->answered_by_proxy(voter, *question, *asked, view.at);
+    }
+}
+
+// They hold times of this agent's clock, so they are not part of a decision, which the journal must reproduce.
+Word Failover::with_proxy_items(Word word, const View& view) {
+    if (!lease_) return word;
+
+    word.proxy_vote = proxy_voter_.vote();
+    const auto term = lease_->requested_term(view.at);
+    const auto is_other_repairing = [&](const Observation& node) {
+        return node.node != view.local && is_repairing(node, view, policy_);
+    };
+    if (term && std::ranges::any_of(view.nodes, is_other_repairing))
+        word.proxy_request = proxy_requests_.make(*term, view.at, policy_);
+    return word;
+}
+
+void Failover::use_lease(const View& view, Output& out) {
+    if (!lease_) return;
+    keep_lease_file(view.at, out);
+    for (std::size_t voter = 0; voter < may_have_session_.size(); ++voter) ask_voter(voter, view, out);
+}
+
+void Failover::ask_voter(std::size_t voter, const View& view, Output& out) {
+    const auto now = view.at;
     auto due = lease_->due(voter);
+    if (due && proxy_answer(voter, view)) due = std::max<BootTime>(*due, now + 1ms);  // the next step counts it
     for (; due && *due <= now; due = lease_->due(voter)) {
         const auto ask = lease_->ask(voter, now);
         if (!ask) continue;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "failover/repair.hpp"
 #include "failover/sync_names.hpp"
 
 namespace pgcm::failover {
@@ -143,7 +144,7 @@ void note_candidate(State& state, const View& view, const Policy& policy) {
     const auto* candidate = state.promise ? policy.find(state.promise->to) : nullptr;
     if (candidate == nullptr || local == nullptr) return;
     const bool receives = receives_from(*local, *candidate);
-    if (local->detached || receives) state.cut_for = state.promise->term;
+    if (local->detached || receives || awaits_new_source(view, state)) state.cut_for = state.promise->term;
     const auto word = word_of(candidate->name, view, policy);
     const auto* there = view.find(candidate->name);
     // It may have followed another primary before, and has WAL of a new timeline now.
@@ -153,7 +154,8 @@ void note_candidate(State& state, const View& view, const Policy& policy) {
     if (!points_at(*local, *candidate) || !progress_of(*local, state)) return;
     // Once: it may still say so when the WAL of the new timeline is here.
     const bool known = state.promotes && word && state.promotes->term == word->promotes;
-    if (word && word->promotes != 0 && !known) state.promotes = Promoted{*local->timeline, word->promotes, 0};
+    const bool is_ahead = word && word->promotes > progress_of(*local, state)->term;
+    if (is_ahead && !known) state.promotes = Promoted{*local->timeline, word->promotes, 0};
 }
 
 std::int64_t promises_needed(const View& view, const State& state, const Policy& policy) {

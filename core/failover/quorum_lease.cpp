@@ -269,6 +269,12 @@ std::optional<BootTime> QuorumLease::due(std::size_t voter) const {
     return lock.asking ? std::nullopt : lock.due;
 }
 
+// A term is written only with a majority in hand: a primary that sees a higher one steps down.
+std::optional<Term> QuorumLease::requested_term(BootTime now) const {
+    if (gives_up()) return std::nullopt;
+    return has_majority(now) || (held() >= needed() && !wish_.quietly) || wish_.promised != 0 ? term_ : 0;
+}
+
 std::optional<VoterQuestion> QuorumLease::ask(std::size_t voter, BootTime now) {
     auto& lock = locks_.at(voter);
     if (lock.asking || !lock.due || now < *lock.due) return std::nullopt;
@@ -298,9 +304,7 @@ std::optional<VoterQuestion> QuorumLease::ask(std::size_t voter, BootTime now) {
         ask.kind = QuestionKind::release;
     } else {
         ask.kind = lock.held ? QuestionKind::renew : QuestionKind::take;
-        // A promise is only made with a majority in hand: a leader that sees one gives way.
-        const bool leads = has_majority(now);
-        if (leads || (held() >= needed() && !wish_.quietly) || wish_.promised != 0) ask.term = term_;
+        ask.term = *requested_term(now);
         // Nobody leads by a lock that was ours a moment ago: who has it now has promised nothing yet.
         const bool still_counts = std::max(lock.counted_until, lock.inherited_until) > now;
         ask.overrules = !lock.held && (wish_.promised != 0 || still_counts);
@@ -357,6 +361,17 @@ void QuorumLease::answered(std::size_t voter, const VoterQuestion& ask, const Vo
     note_lock(now);
     promise_majority(now);
     judge_round(now, random_);
+}
+
+void QuorumLease::answered_by_proxy(std::size_t voter, const VoterQuestion& ask, BootTime asked, BootTime now) {
+    auto& lock = locks_.at(voter);
+    lock.ripe_at = std::min(lock.ripe_at, asked);
+
+    VoterAnswer answer;
+    answer.held = ask.kind != QuestionKind::release;
+    answer.promised = ask.term;
+    answer.favoured = true;
+    answered(voter, ask, answer, asked, now);
 }
 
 void QuorumLease::broken(std::size_t voter, std::string trouble, BootTime now) {

@@ -101,6 +101,11 @@ class QuorumLease {
     std::optional<VoterQuestion> ask(std::size_t voter, BootTime now);
     // `sent`: just before the question was sent.
     void answered(std::size_t voter, const VoterQuestion& ask, const VoterAnswer& answer, BootTime sent, BootTime now);
+    // The voter's agent has answered a request that was made at `asked`, in place of its server. It has kept the lock
+    // delay itself, so the vote counts at once.
+    void answered_by_proxy(std::size_t voter, const VoterQuestion& ask, BootTime asked, BootTime now);
+    // The term that is written beside the locks; 0: none yet. Empty: the lease is not wanted.
+    std::optional<Term> requested_term(BootTime now) const;
     // No answer, or the session ended. The next question needs a new session.
     void broken(std::size_t voter, std::string trouble, BootTime now);
 

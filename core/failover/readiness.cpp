@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <array>
 
-#include "model/promise.hpp"
+#include "failover/elect.hpp"
+#include "failover/promises.hpp"
+#include "failover/proxy_vote.hpp"
+#include "failover/sync_names.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -89,6 +92,25 @@ Alerts assess_readiness(const View& view, const Policy& policy) {
             alerts.push_back({AlertCode::hba_differs, Severity::warning, member.name, std::move(facts)});
     }
     return alerts;
+}
+
+std::optional<Alert> assess_election(const View& view, const Policy& policy) {
+    if (!primaries(view, cluster_system(view)).empty()) return std::nullopt;
+
+    const Observation* best = nullptr;
+    std::int64_t able = 0;
+    for (const auto& node : view.nodes) {
+        const bool abstains = word_of(node.node, view, policy).value_or(Word{}).abstains;
+        // A server that is starting or being repaired takes part soon.
+        if (!abstains && (can_vote(node, view, policy) || node.reach == Reach::rejecting)) ++able;
+
+        const bool is_candidate = accepts_as(Role::standby, node) && !policy.find(node.node)->nofailover;
+        if (is_candidate && (best == nullptr || better(node, *best, policy))) best = &node;
+    }
+
+    const auto needed = counts_nodes(policy) ? nodes_needed(view, {}, policy) : 1;
+    if (best == nullptr || able >= needed) return std::nullopt;
+    return Alert{AlertCode::election_blocked, Severity::critical, best->node, {{"able", able}, {"needed", needed}}};
 }
 
 std::string with_host_alerts(std::string message, const Alerts& alerts) {

@@ -1,8 +1,10 @@
 #include "failover/update_state.hpp"
 
 #include "failover/conflict.hpp"
+#include "failover/contact.hpp"
 #include "failover/promises.hpp"
 #include "failover/sickness.hpp"
+#include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 #include "model/decision.hpp"
 
@@ -123,6 +125,8 @@ void look_at_local(State& state, const View& view, const Policy& policy,
     };
     since(state.not_following_since,
           accepts_as(Role::standby, *local) && serving.size() == 1 && !follows(*serving.front()), view.at);
+    since(state.stream_stalled_since, serving.size() == 1 && is_stream_stalled(*local, *serving.front(), view),
+          view.at);
 }
 
 // A removed node that cannot log in never learns the new membership. With a lease it gets no votes; without one,
@@ -156,10 +160,24 @@ void note_release(State& state, const View& view, const Policy& policy) {
     if (!state.promise_is_final) state.promise.reset();
 }
 
+// Where the configuration excludes promises, those from before bind nobody. If they were kept until promises are
+// enabled again, they would depose a primary that was promoted in between with a lower term.
+void drop_obsolete_promises(State& state, const View& view, const Observation& primary, const Policy& policy) {
+    const bool may_promise = policy.quorum == Quorum::majority && counts_nodes(policy);
+    const auto* local = view.local_node();
+    if (may_promise || local == nullptr || (local != &primary && !streams(*local, primary, policy))) return;
+
+    state.promise.reset();
+    state.promise_is_final = false;
+    state.promotes.reset();
+    if (state.follows && term_of(primary)) state.follows = primary.mark;
+}
+
 }  // namespace
 
 State update_state(const State& before, const View& view, const Policy& policy) {
     State state = before;
+    track_contact(state, view, policy);
     bind_to_local_wal(state, view);
     const auto serving = leading(view, state, policy);
     track_self_promotion(state, view, policy, serving);
@@ -167,6 +185,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     if (serving.size() == 1) learn_from_primary(state, *serving.front(), view.at);
     if (const auto* local = view.local_node(); local != nullptr && serving.size() == 1)
         note_upstream(state, *local, *serving.front(), policy);
+    if (serving.size() == 1) drop_obsolete_promises(state, view, *serving.front(), policy);
     note_release(state, view, policy);
     note_candidate(state, view, policy);
     state.by_promises = elects_by_promises(state, view, policy);

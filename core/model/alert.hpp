@@ -55,6 +55,7 @@ enum class AlertCode {
     maintenance,
     operation_planned,
     pooler_failed,
+    election_blocked,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

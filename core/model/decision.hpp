@@ -69,6 +69,9 @@ enum class Rule {
     other_mark,
     mark_awaited,
     vote_needed,
+    candidate_lacks_wal,
+    rejoin_source_lost,
+    primary_may_return,
     // election
     failover_after_running,
     network_down,
@@ -93,6 +96,9 @@ enum class Rule {
     // a server that is down
     not_managed,
     local_process_runs,
+    postmaster_died,
+    logins_fail,
+    standby_hangs,
     local_unknown,
     data_directory_missing,
     broken_by_rewind,
@@ -116,6 +122,7 @@ enum class Rule {
     streams_by_other_name,
     follows_wrong_node,
     not_streaming_yet,
+    stream_stalled,
     diverged,
     rebuild_asked,
     restart_asked,
@@ -161,6 +168,7 @@ enum class ActionKind {
     restart,             // stop the local server; the rules then start it again
     sync_slots,          // have the primary's logical slots here, without the slots `value` from before
     set_standby_slots,   // ALTER SYSTEM SET synchronized_standby_slots TO `value`
+    stop,                // stop the local server, which is stuck; the rules then start it again or fail over
 };
 
 struct Action {

@@ -3,6 +3,7 @@
 
 #include "model/lsn.hpp"
 #include "model/names.hpp"
+#include "model/promise.hpp"
 #include "model/time.hpp"
 
 namespace pgcm {
@@ -31,6 +32,9 @@ struct LocalHost {
     std::string network_message;
     std::optional<WallTime> resumed;  // `pgcm resume` ended the pause of that moment here, for want of a primary
     std::optional<Lsn> redo{};        // where crash recovery would begin
+    // With `rewinding`: no commit that the node had acknowledged before its repair lies beyond this. Empty: not known.
+    std::optional<Progress> acknowledged{};
+    bool orphaned = false;  // the postmaster is dead, and the processes that run are its backends
     bool operator==(const LocalHost&) const = default;
 };
 

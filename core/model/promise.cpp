@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cctype>
 #include <charconv>
 
@@ -18,10 +19,11 @@ std::string plain(const NodeName& node) {
     return out;
 }
 
-std::optional<Term> read_term(std::string_view text) {
-    Term term = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), term);
-    return error == std::errc{} && end == text.data() + text.size() ? std::optional(term) : std::nullopt;
+template <class Number>
+std::optional<Number> read_number(std::string_view text) {
+    Number number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    return error == std::errc{} && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
 }
 
 std::pair<std::string_view, std::string_view> halves(std::string_view text, char separator) {
@@ -30,9 +32,39 @@ std::pair<std::string_view, std::string_view> halves(std::string_view text, char
     return {text.substr(0, at), text.substr(at + 1)};
 }
 
+std::optional<NodeName> read_node(std::string_view text, const std::vector<NodeName>& nodes) {
+    const auto node = std::ranges::find(nodes, text, plain);
+    return node == nodes.end() ? std::nullopt : std::optional(*node);
+}
+
+// The items whose value begins with "NUMBER:MILLISECONDS".
+void read_timed_item(Word& word, std::string_view key, Term number, std::string_view rest,
+                     const std::vector<NodeName>& nodes) {
+    const auto [time, name] = halves(rest, ':');
+    const auto count = read_number<std::int64_t>(time);
+    if (!count) return;
+
+    const milliseconds duration{*count};
+    if (key == "stalls") word.stalls = {number, duration};
+    if (key == "proxy_request") word.proxy_request = ProxyRequest{number, duration};
+    if (key != "proxy_vote") return;
+    if (const auto to = read_node(name, nodes)) word.proxy_vote = ProxyVote{*to, {number, duration}};
+}
+
 constexpr std::string_view separator = " | ";
 
 }  // namespace
+
+std::string to_string(const Progress& progress) {
+    return fmt::format("{}:{}", progress.term, to_string(progress.lsn));
+}
+
+std::optional<Progress> parse_progress(std::string_view text) {
+    const auto [number, position] = halves(text, ':');
+    const auto term = read_number<Term>(number);
+    const auto lsn = parse_lsn(position);
+    return term && lsn ? std::optional(Progress{*term, *lsn}) : std::nullopt;
+}
 
 std::string_view rules_in(std::string_view remark) {
     return remark.substr(0, remark.find(separator));
@@ -53,7 +85,15 @@ std::string text_of(const Word& word) {
     if (word.free != 0) text += fmt::format(" free={}", word.free);
     if (word.promotes != 0) text += fmt::format(" promotes={}", word.promotes);
     if (word.promise) text += fmt::format(" promise={}:{}", word.promise->term, plain(word.promise->to));
-    if (word.reached) text += fmt::format(" wal={}:{}", word.reached->term, to_string(word.reached->lsn));
+    if (word.reached) text += " wal=" + to_string(*word.reached);
+    if (word.repairing) text += " repairing";
+    if (const auto& request = word.proxy_request)
+        text += fmt::format(" proxy_request={}:{}", request->term, request->at.count());
+    if (const auto& vote = word.proxy_vote)
+        text += fmt::format(" proxy_vote={}:{}:{}", vote->request.term, vote->request.at.count(), plain(vote->to));
+    if (word.no_majority) text += " no_majority";
+    if (word.abstains) text += " abstains";
+    if (word.stalls.count != 0) text += fmt::format(" stalls={}:{}", word.stalls.count, word.stalls.longest.count());
     return text.substr(text.starts_with(' ') ? 1 : 0);
 }
 
@@ -64,7 +104,7 @@ Word read_word(std::string_view text, const std::vector<NodeName>& nodes) {
         text = following;
         const auto [key, value] = halves(item, '=');
         const auto [number, rest] = halves(value, ':');
-        const auto term = read_term(number);
+        const auto term = read_number<Term>(number);
         if (key == "promises") word.promises = word.can_promise = true;
         if (key == "can_promise") word.can_promise = true;
         if (key == "unsure") word.unsure = true;
@@ -75,11 +115,15 @@ Word read_word(std::string_view text, const std::vector<NodeName>& nodes) {
         if (key == "above") word.above = term.value_or(0);
         if (key == "free") word.free = term.value_or(0);
         if (key == "promotes") word.promotes = term.value_or(0);
-        if (key == "promise" && term)
-            for (const auto& node : nodes)
-                if (plain(node) == rest) word.promise = Promise{*term, node};
-        if (key != "wal" || !term) continue;
-        if (const auto lsn = parse_lsn(rest)) word.reached = Progress{*term, *lsn};
+        if (key == "repairing") word.repairing = true;
+        if (key == "no_majority") word.no_majority = true;
+        if (key == "abstains") word.abstains = true;
+        if (key == "wal") word.reached = parse_progress(value);
+        if (!term) continue;
+
+        if (const auto to = key == "promise" ? read_node(rest, nodes) : std::nullopt)
+            word.promise = Promise{*term, *to};
+        read_timed_item(word, key, *term, rest, nodes);
     }
     return word;
 }

@@ -35,6 +35,27 @@ enum class Sickness {
     gave_way,      // another one leads since, because this node was sick a short time ago
 };
 
+// An agent that wants the lease asks for the votes of the nodes under repair (PROTOCOL.md, "A node under repair").
+struct ProxyRequest {
+    Term term = 0;       // of its lease; 0 while it has no majority of locks
+    milliseconds at{0};  // when it asked, by its own clock
+    bool operator==(const ProxyRequest&) const = default;
+};
+
+// The vote of a node whose server is down for a repair. Its agent gives it by repeating the request.
+struct ProxyVote {
+    NodeName to;
+    ProxyRequest request;
+    bool operator==(const ProxyVote&) const = default;
+};
+
+// How often a primary has stalled lately and then gone on.
+struct Stalls {
+    std::uint32_t count = 0;
+    milliseconds longest{0};
+    bool operator==(const Stalls&) const = default;
+};
+
 // What the agent of a node says.
 struct Word {
     bool can_promise = false;  // its version and its settings know promises
@@ -52,8 +73,18 @@ struct Word {
     bool unsure = false;     // whether it can promise: its server has not told yet
     bool promoting = false;  // without a lease: its promotion has begun, and may restart the server
     bool unelected = false;  // it is a second primary that pgcm did not promote
+    bool repairing = false;  // its data directory is being rewound or cloned, or waits for that
+    std::optional<ProxyRequest> proxy_request{};
+    std::optional<ProxyVote> proxy_vote{};
+    bool no_majority = false;  // it has not reached a majority of the voters for lease.ttl, so it cannot be elected
+    bool abstains = false;     // an election with its help could lose commits
+    Stalls stalls{};
     bool operator==(const Word&) const = default;
 };
+
+// As "TERM:LSN", and its inverse.
+std::string to_string(const Progress& progress);
+std::optional<Progress> parse_progress(std::string_view text);
 
 // An agent tells the rules that it works by, and its word: "<rules> | <word>".
 std::string_view rules_in(std::string_view remark);

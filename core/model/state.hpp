@@ -101,7 +101,17 @@ struct State {
     std::optional<NodeName> hands_over_to;
     std::optional<BootTime> hands_over_since;
 
-    std::optional<std::string> operation;  // the long operation that runs on this node, by name
+    std::optional<std::string> operation;   // the long operation that runs on this node, by name
+    std::optional<NodeName> rejoin_source;  // the primary of that operation, if it is a rejoin
+
+    std::optional<BootTime> no_majority_since;     // no majority of the voters is reachable
+    std::optional<BootTime> majority_back_at;      // when that ended last
+    std::optional<BootTime> stream_stalled_since;  // the primary has sent WAL that does not reach the local standby
+
+    // Of the local primary: when it was last in contact with its server and another voter, and the gaps in that.
+    std::optional<BootTime> in_contact_at;
+    std::optional<BootTime> stalled_at;
+    Stalls stalls;
 
     bool promise_is_final = false;  // durable: `promise` replaced one that still bound the node, and is never released
     bool operator==(const State&) const = default;

@@ -12,6 +12,7 @@
 #include <sstream>
 
 #include "failover/decide.hpp"
+#include "failover/stuck_server.hpp"
 #include "os/host.hpp"
 #include "os/process.hpp"
 #include "output/units.hpp"
@@ -108,6 +109,9 @@ asio::awaitable<NetworkSeen> ask_command(const Command& command, milliseconds ti
 constexpr std::string_view cannot_connect_now = "57P03";
 // A login costs the server more than ten looks do.
 constexpr milliseconds login_period = 15s;
+// A server is restarted for logins that fail with a system error, so one of them is not enough.
+constexpr int failures_to_be_sure = 3;
+constexpr milliseconds login_retry = 500ms;
 // A server that is merely busy answers sooner.
 constexpr milliseconds login_patience = 5s;
 // Longer, so that an attempt is answered in the moment in which the postmaster goes on, and few wait for it.
@@ -211,6 +215,7 @@ asio::awaitable<void> HostWatch::look_at_disk() {
 void HostWatch::watch_logins(Observation& local, asio::any_io_executor executor) {
     if (local.reach != Reach::accepting) {
         login_unanswered_since_.reset();  // what was asked of a server that is gone says nothing of the next one
+        failed_logins_ = 0;
         // A smart shutdown that began before this agent had a session never ends, because the other agents have theirs.
         // Only the message tells it from a start. A primary may be in its shutdown checkpoint, and is left alone.
         const bool shuts_down =
@@ -225,6 +230,11 @@ void HostWatch::watch_logins(Observation& local, asio::any_io_executor executor)
             logs_in_ = false;
             if (bug) std::rethrow_exception(bug);
         });
+    }
+    if (failed_logins_ >= failures_to_be_sure) {
+        local.sqlstate = login_failure_.sqlstate;
+        local.message = login_failure_.message;
+        return;
     }
     if (!login_unanswered_since_ || clock_.now() - *login_unanswered_since_ < login_patience) return;
     if (shuts_down_) {
@@ -251,7 +261,11 @@ asio::awaitable<void> HostWatch::try_login() {
     shuts_down_ = sqlstate == cannot_connect_now;
     if (!sqlstate.empty() && !shuts_down_) login_unanswered_since_.reset();
     if (sqlstate == may_not_replicate) may_replicate_ = false;
-    login_due_ = clock_.now() + login_period;
+
+    failed_logins_ = failover::is_system_error(sqlstate) ? failed_logins_ + 1 : 0;
+    if (!opened) login_failure_ = opened.error();
+    const bool is_unconfirmed = failed_logins_ > 0 && failed_logins_ < failures_to_be_sure;
+    login_due_ = clock_.now() + (is_unconfirmed ? login_retry : login_period);
 }
 
 asio::awaitable<bool> HostWatch::see_death(std::optional<Timeline> timeline) {

@@ -5,6 +5,7 @@
 #include "model/alert.hpp"
 #include "model/local_host.hpp"
 #include "model/observation.hpp"
+#include "postgres/failure.hpp"
 #include "postgres/resolver.hpp"
 #include "server/data_directory/data_directory.hpp"
 
@@ -41,7 +42,8 @@ class HostWatch {
     // Open sessions go on when the postmaster hangs. So the agent logs in to its own server every 15 s; by a
     // replication session where it may, which takes none of max_connections. Returns at once. After 5 s without an
     // answer `local` gets the sqlstate 08001, but stays accepting: nothing is decided on it. A server that refuses the
-    // login because it shuts down may wait for its clients for ever: it becomes rejecting.
+    // login because it shuts down may wait for its clients for ever: it becomes rejecting. If logins keep failing
+    // with a system error, `local` gets its sqlstate.
     void watch_logins(Observation& local, asio::any_io_executor executor);
 
     // Empty: nobody knows.
@@ -66,6 +68,8 @@ class HostWatch {
     bool logs_in_ = false;
     bool may_replicate_ = true;
     bool shuts_down_ = false;
+    int failed_logins_ = 0;  // in a row, with a system error
+    postgres::Failure login_failure_{};
     BootTime login_due_;
     std::optional<BootTime> login_unanswered_since_;
 };

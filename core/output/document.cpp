@@ -29,9 +29,14 @@ static void fields(JsonFields& f, Promise& promise) {
     f.required("to", promise.to);
 }
 
-static void fields(JsonFields& f, Progress& progress) {
+void fields(JsonFields& f, Progress& progress) {
     f.required("term", progress.term);
     f.required("lsn", progress.lsn);
+}
+
+static void fields(JsonFields& f, Stalls& stalls) {
+    f.required("count", stalls.count);
+    f.required("longest_ms", stalls.longest);
 }
 
 static void fields(JsonFields& f, Word& word) {
@@ -47,6 +52,10 @@ static void fields(JsonFields& f, Word& word) {
     f.optional("unsure", word.unsure);
     f.rare("promoting", word.promoting);
     f.rare("unelected", word.unelected);
+    f.rare("repairing", word.repairing);
+    f.rare("no_majority", word.no_majority);
+    f.rare("abstains", word.abstains);
+    f.rare("stalls", word.stalls);
 }
 
 static void fields(JsonFields& f, Promoted& promotion) {
@@ -230,6 +239,13 @@ void fields(JsonFields& f, State& state) {
     f.rare("promoted_itself", state.promoted_itself);
     f.optional("vetoed", state.vetoed);
     f.optional("operation", state.operation);
+    f.rare("rejoin_source", state.rejoin_source);
+    f.rare("no_majority_for_ms", state.no_majority_since);
+    f.rare("majority_back_age_ms", state.majority_back_at);
+    f.rare("stream_stalled_for_ms", state.stream_stalled_since);
+    f.rare("in_contact_age_ms", state.in_contact_at);
+    f.rare("stalled_age_ms", state.stalled_at);
+    f.rare("stalls", state.stalls);
 }
 
 static void fields(JsonFields& f, JournalRecord& record) {

@@ -153,6 +153,8 @@ void fields(JsonFields& f, LocalHost& host) {
     f.required("network", host.network);
     f.text("network_message", host.network_message);
     f.optional("resumed", host.resumed);
+    f.rare("acknowledged", host.acknowledged);
+    f.rare("orphaned", host.orphaned);
 }
 
 static void fields(JsonFields& f, OwnVote& vote) {

@@ -31,6 +31,7 @@ class JsonFields;
 void fields(JsonFields& f, Error& error);
 void fields(JsonFields& f, Address& address);
 void fields(JsonFields& f, PromotionMark& mark);
+void fields(JsonFields& f, Progress& progress);
 void fields(JsonFields& f, Pause& pause);
 void fields(JsonFields& f, SwitchoverRequest& request);
 void fields(JsonFields& f, RebuildRequest& request);

@@ -113,6 +113,12 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::vote_needed,
      "stopping {node|this node} is postponed, because the primary needs its vote[: {others} other votes][, {needed} "
      "needed]"},
+    {Rule::candidate_lacks_wal,
+     "{node|this node} is under repair and promises nothing, because no standby is known to have all commits that it "
+     "had acknowledged[, which is WAL up to {lsn} of term {term}]"},
+    {Rule::rejoin_source_lost, "the rejoin is abandoned, because {node|its source} is no longer the primary"},
+    {Rule::primary_may_return,
+     "the last primary may only be stalled or cut off, so the election waits for it[, {left_ms} left]"},
     {Rule::failover_after_running, "waiting for timing.failover_after before an election[, {left_ms} left]"},
     {Rule::network_down, "the network of {node|this host} is down[: {message}]"},
     {Rule::network_unknown, "could not check the network of {node|this host}[: {message}]"},
@@ -148,6 +154,10 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::not_managed, "postgres.managed is off, so {node|the local server} is neither started nor stopped"},
     {Rule::local_process_runs,
      "the server of {node|this node} is running but does not accept connections[ ({reach})][: {message}]"},
+    {Rule::postmaster_died, "the postmaster of {node|the local server} has died, and its backends prevent a start"},
+    {Rule::logins_fail,
+     "every login to {node|the local server} fails with a system error[: {message}][ (SQLSTATE {sqlstate})]"},
+    {Rule::standby_hangs, "{node|the local standby} has not responded[ for {since_ms}], so it is restarted"},
     {Rule::local_unknown, "the state of the server of {node|this node} is not known[: {message}]"},
     {Rule::data_directory_missing, "the data directory of {node|this node} is missing or empty"},
     {Rule::broken_by_rewind,
@@ -183,6 +193,8 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::not_streaming_yet,
      "this standby points at {node|the primary} but does not stream[, for {since_ms} now][; its slot {lost_slot} was "
      "invalidated, so it needs the archive or a re-clone]"},
+    {Rule::stream_stalled,
+     "the WAL that {node|the primary} has sent does not arrive[, nothing for {age_ms}], so the stream is restarted"},
     {Rule::diverged,
      "{node|this standby} has WAL that the primary does not have[: timeline {timeline} at {lsn}, the primary is on "
      "{primary_timeline}]"},
@@ -263,8 +275,8 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "(sync.strict) or exist on one node only"},
     {AlertCode::commits_wait,
      "a commit on {node|the primary} waits for a synchronous standby[, for {wait_ms} now][, synchronous_standby_names "
-     "is {names:q}][, application names: {applications}]; start those standbys, or change sync.mode with `pgcm config "
-     "set`"},
+     "is {names:q}][, application names: {applications}]; start those standbys, or accept unreplicated commits with "
+     "`pgcm config set sync.strict=false`"},
     {AlertCode::writes_refused,
      "{node|the primary} refuses writes, because its default_transaction_read_only is on; turn it off by ALTER SYSTEM "
      "RESET and pg_reload_conf(), or where the configuration file or the role sets it"},
@@ -347,6 +359,9 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "operation` shows or cancels it"},
     {AlertCode::pooler_failed,
      "the agent of {node|a node} cannot control a pooler[: {message}]; run `pgcm pooler list` there"},
+    {AlertCode::election_blocked,
+     "an election could lose acknowledged commits, because too few nodes can vouch for their WAL[: {able}][, {needed} "
+     "needed]; start the missing nodes, or accept the loss and run `pgcm promote --force` on {node|the best standby}"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({
@@ -371,6 +386,7 @@ constexpr auto actions = std::to_array<Sentence<ActionKind>>({
     {ActionKind::sync_slots,
      "synchronize the failover slots of the primary to {node|the local standby}[, replacing its own {value}]"},
     {ActionKind::set_standby_slots, "set synchronized_standby_slots of {node|the local primary}[ to {value:q}]"},
+    {ActionKind::stop, "stop the server of {node|this node}, which is stuck"},
 });
 
 // A sentence for each enumerator, in the enum's order: a new one without words does not compile.

@@ -133,6 +133,11 @@ struct RejoinRequest {
     std::optional<Conninfo> copied{};
     // The local server lost a conflict of two primaries: its diverged WAL is saved until the operator removes it.
     bool after_conflict = false;
+    // Before the data is overwritten, the limit of its acknowledged commits is noted, so that the agent can still give
+    // promises. Not for a command, which could start the server behind the back of such a promise.
+    bool notes_acknowledged = false;
+    bool is_behind_fork = false;     // a running standby has no WAL beyond the primary's history, so no rewind helps
+    std::optional<Term> wal_term{};  // of the local WAL; empty: not known
 };
 // Makes the local server a standby of the primary, whatever it was before. Changes nothing before it is known that the
 // other server is a primary of the same system, and that one of the methods is possible. operation.json tells how far

@@ -18,6 +18,7 @@ struct AlertNote {
 // Every alert needs an entry.
 inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::no_primary, {"critical"}},
+    {AlertCode::election_blocked, {"critical", "With a lease and a majority of the voters, but without a primary."}},
     {AlertCode::many_primaries, {"critical", "Also for a non-promotable standby that was promoted."}},
     {AlertCode::no_standby, {"warning"}},
     {AlertCode::node_unreachable,

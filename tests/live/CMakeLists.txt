@@ -22,14 +22,14 @@ endfunction()
 pgcm_live_files(default quickstart defaults bootstrap_schema)
 set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pgcm
 
-set(production archive blocked_replay bootstrap forked_segment
+set(production repair stuck_server archive blocked_replay bootstrap forked_segment
     readiness second_primary settings site_settings slot_names
     slow_archive slow_rejoin smart_shutdown stale_walsender standby_start
     switchover_cascade switchover_outage wal_consumers)
 pgcm_live_files(production ${production})
 pgcm_live_files(production state_directory NEEDS root)
 
-set(membership admin cluster_config init_durability membership_change recover witness)
+set(membership admin cluster_config init_durability membership_change old_promises recover witness)
 pgcm_live_files(membership ${membership})
 pgcm_live_files(membership admin_hosts recover_hosts NEEDS hosts)
 set_tests_properties(live_admin_hosts PROPERTIES RUN_SERIAL TRUE)  # it builds the previous release

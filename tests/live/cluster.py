@@ -365,7 +365,7 @@ class Cluster:
             if self.expects_conflicts:
                 for saved in self.dir.glob("*/data.saved-wal/diverged-*"):
                     shutil.rmtree(saved)
-            status = self.pgcm(self["p1"], "status", "--json")
+            status = self.pgcm(next(iter(self)), "status", "--json")
             seen.append(status)
             return primary if status.code == 0 and status.json["primary"] == primary.name else None
 

@@ -1,4 +1,8 @@
 """A scenario on a cluster made by `pgcm init` and `pgcm join`, with default settings."""
+import contextlib
+import time
+
+from clients import Clients, overlap
 from local_cluster import LocalCluster
 from scenario import Scenario
 from waiting import until
@@ -27,6 +31,18 @@ class DefaultCluster(Scenario):
             "SELECT 1 FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')"))
         # A new vote counts only after lease.ttl. Until then a crash leads to an election instead of a restart.
         until("all votes count for the primary", lambda: self.size < 3 or self.valid_votes() >= self.size)
+
+    @contextlib.contextmanager
+    def application(self):
+        """Afterwards the cluster is healthy, every node has every acknowledged row, and no two nodes wrote at once."""
+        began = time.monotonic()
+        with Clients(self.cluster, patience=15, login_timeout=1) as clients:
+            clients.wait_rows(20, self.primary)
+            yield clients
+            clients.wait_rows(20, self.cluster.healthy())
+        for node in self.cluster:
+            until(lambda: f"{node.name} has all rows: {clients.lost(node)[:5]}", lambda: not clients.lost(node))
+        self.assertEqual(overlap(clients.rows), 0, clients.story(began))
 
     def findings(self, node):
         return self.cluster.pgcm(node, "config", "check", "--json", "--timeout", "20s").expect(0).json["findings"]

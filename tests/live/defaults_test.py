@@ -1,11 +1,8 @@
 #!/usr/bin/python3
 """Three nodes as `pgcm init` and `pgcm join` leave them, with default timings, while an application writes."""
-import contextlib
 import re
 import signal
-import time
 
-from clients import Clients, overlap
 from default_cluster import DefaultCluster
 from processes import signal_all
 from scenario import main
@@ -14,18 +11,6 @@ from waiting_commit import WaitingCommit
 
 
 class Defaults(DefaultCluster):
-    @contextlib.contextmanager
-    def application(self):
-        """Afterwards the cluster is healthy, every node has every acknowledged row, and no two nodes wrote at once."""
-        began = time.monotonic()
-        with Clients(self.cluster, patience=15, login_timeout=1) as clients:
-            clients.wait_rows(20, self.primary)
-            yield clients
-            clients.wait_rows(20, self.cluster.healthy())
-        for node in self.cluster:
-            until(lambda: f"{node.name} has all rows: {clients.lost(node)[:5]}", lambda: not clients.lost(node))
-        self.assertEqual(overlap(clients.rows), 0, clients.story(began))
-
     def test_a_new_cluster_is_strict_and_has_no_finding(self):
         self.assertEqual(self.primary.value("SHOW synchronous_standby_names"), 'ANY 1 ("p2", "p3")')
         for node in self.cluster:

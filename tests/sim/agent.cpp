@@ -242,6 +242,10 @@ void Agent::tell(const failover::Turn& turn) {
                      turn.guard ? std::optional(turn.guard->kill_at) : std::nullopt);
     if (world_.telling) think(turn);
     if (world_.dice.chance(0.003)) check_repeatable(turn);
+    const auto vote = turn.decision.says.repairing
+                          ? read_word(word_in(failover_->remark()), failover_->policy().voter_names()).proxy_vote
+                          : std::nullopt;
+    if (std::exchange(proxy_vote_, vote) != vote && vote) world_.voted_by_proxy(node_, number_of(vote->to));
     world_.judged(node_, turn.view, turn.decision);
     if (members_.rules && lease() == nullptr)
         initial_lease_ = failover::initial_lease(turn.view, turn.state, failover_->policy()).value_or(initial_lease_);

@@ -172,6 +172,7 @@ class Agent {
     std::function<void(const Error*)> ends_work_;
     RunningHandOver handing_over_;
     std::optional<int> gave_word_to_;
+    std::optional<ProxyVote> proxy_vote_;  // the last one that it published
     std::string thoughts_;
 };
 

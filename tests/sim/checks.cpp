@@ -231,6 +231,14 @@ void World::voted(int voter, int agent, Term promised, bool newly, Time asked) {
         violated(name_of_host(agent) + " promises a term without a majority of locks");
 }
 
+// A proxy vote has no lock delay to check; check_leader() finds one that counts for two agents.
+void World::voted_by_proxy(int voter, int agent) {
+    auto& there = server(voter);
+    const auto at = static_cast<std::size_t>(agent);
+    there.backed_at[at] = schedule.now();
+    there.granted[at].ripe_at = std::min(there.granted[at].ripe_at, schedule.now());
+}
+
 // Proof of death: what was taken before the refusal counts from now on.
 void World::proven_dead(int taker, Time refused) {
     for (auto& voter : servers) {

@@ -51,6 +51,7 @@ void Agent::probe(std::size_t target) {
             server.remarks[self] = remark;
             server.looked_at[self] = world_.schedule.now();
             *seen = observe(world_, server, to);
+            if (to == node_ && server.logins_fail) seen->sqlstate = "58P01";  // as the agent's test login finds
             return Came::answer;
         },
         [this, target, asked, seen](Came came) {
@@ -128,7 +129,8 @@ void Agent::look_at_host() {
         const auto& host = world_.host(node_);
         auto& seen = view_.host.emplace();
         seen.looked_at = began;
-        seen.process = server.state == ServerState::down ? Process::stopped : Process::running;
+        seen.process = server.state == ServerState::down && !server.orphaned ? Process::stopped : Process::running;
+        seen.orphaned = server.orphaned;
         if (seen.process == Process::running) seen.postmaster_pid = static_cast<int>(server.life);
         seen.network = Network::up;
         if (host.disk_stuck) {
@@ -140,6 +142,7 @@ void Agent::look_at_host() {
             seen.system_identifier = the_system;
             seen.redo = server.life % 3 == 0 ? lsn_of(0) : Lsn{};  // a short or a long crash recovery
             seen.rewinding = server.rewinding;
+            if (server.rewinding) seen.acknowledged = server.acknowledged;
         }
         learn(failover::HostSeen{});
     });

@@ -112,6 +112,7 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                 world_.point_at(node, node_, mine_told(done));
                 step(10s, [done] { done(&failed); });  // tcp_user_timeout, if the standby's host is lost meanwhile
             });
+        case ActionKind::stop: return world_.stop_server(node_, false, mine(of_this_work([done] { done(nullptr); })));
         case ActionKind::restart:
         case ActionKind::give_way: return world_.shut_down(node_, mine(of_this_work([done] { done(nullptr); })));
         case ActionKind::set_sync_names:
@@ -220,8 +221,8 @@ void Agent::await_promotion(std::function<void(const Error*)> done, int polls) {
         auto& server = world_.server(node_);
         if (server.writable()) {
             const auto number = static_cast<Record>(world_.marks.size());
-            const auto* lease = failover_->lease();
-            const Term term = lease != nullptr ? lease->seen(now()).term : 0;
+            const bool by_hand = world_.commands[static_cast<std::size_t>(node_)].get() == this;
+            const Term term = by_hand ? 0 : failover_->promotion_term(now());
             world_.marks.push_back({"m" + std::to_string(number), server.timeline, term});
             server.wal.push_back(-number - 1);
             server.slots.assign(server.slots.size(), true);

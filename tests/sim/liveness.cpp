@@ -19,6 +19,18 @@ void World::abandon(int node, Abandoned how) {
     note(name_of_host(node) + " stays " + std::string(name_of(*there.abandoned)));
 }
 
+// These faults do not end by themselves.
+void World::jam_server(FaultKind kind, int node) {
+    auto& s = server(node);
+    if (s.witness || s.state != ServerState::up || host(node).paused > 0) return;
+
+    s.stream_stalls = s.stream_stalls || kind == FaultKind::stall_stream;
+    s.logins_fail = s.logins_fail || kind == FaultKind::remove_shared_memory;
+    if (kind != FaultKind::crash_postmaster) return;
+    kill_server(node);
+    s.orphaned = true;
+}
+
 // The standstills that docs/failover.md lists.
 bool World::could_lose_commit() const {
     std::vector<const Server*> intact;

@@ -64,6 +64,9 @@ Observation observe(World& world, Server& server, int number) {
         Replica replica;
         replica.application_name = world.server(i).names_itself ? node_name(i).str() : "walreceiver";
         if (reads_stats) replica.state = "streaming";
+        // Only where it matters: a position that moves would be news to every agent at every probe.
+        if (reads_stats && world.server(i).stream_stalls)
+            replica.sent = lsn_of(server.flushed[static_cast<std::size_t>(i)] + records_a_segment);
         seen.replicas->push_back(std::move(replica));
     }
     if (!reads_stats) {

@@ -107,9 +107,12 @@ void World::start_asked(int node) {
         violated(name_of_host(node) + " is started as primary with a lease that was not renewed since it died");
 }
 
-// A standby's vote is taken away only where the primary's others are a majority.
+// A standby's server is stopped only where the primary's other votes are a majority, or where the primary's agent
+// counts a proxy vote in its place.
 void World::rebuild_asked(int node, int primary) {
     if (setting.quorum == Quorum::any) return;
+    const auto& remark = server(primary).remarks[static_cast<std::size_t>(primary)];
+    if (read_word(word_in(remark), {}).proxy_request) return;
     const auto within = setting.ttl * 101 / 100;
     const bool its_own = server(node).backed_at[static_cast<std::size_t>(primary)] > schedule.now() - within;
     if (backing(primary, within) - (its_own ? 1 : 0) < majority(primary))

@@ -90,8 +90,7 @@ void World::check_recovered() {
     for (int i = 0; i < nodes(); ++i)
         if (i != primary && !host(i).lost && agents[static_cast<std::size_t>(i)]->disk.members.has(i) &&
             server(i).streams_from != primary && (setting.strict || server(i).timeline <= server(primary).timeline) &&
-            !is_twin(i, primary) &&
-            !((lost > 0 || voters_there == 2) && voters_there - lost <= needed))  // its vote may be needed
+            !is_twin(i, primary))
             return;
     check_lost(primary);
     well_ = true;

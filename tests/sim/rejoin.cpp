@@ -1,5 +1,7 @@
 // How an agent repairs its node: by pg_rewind or a clone.
 #include "agent.hpp"
+#include "failover/promises.hpp"
+#include "failover/repair.hpp"
 
 namespace pgcm::sim {
 namespace {
@@ -24,11 +26,19 @@ void Agent::rejoin(int to, std::function<void(const Error*)> done) {
         return step(20ms, [done] { done(&source_lost); });
 
     const auto& own = world_.server(node_);
-    const auto rewind = [this, to, done] { rewind_in_place(to, done); };
+    const bool by_hand = world_.commands[static_cast<std::size_t>(node_)].get() == this;
+    const auto mark =
+        source.mark() && !by_hand ? world_.marks[static_cast<std::size_t>(*source.mark())] : PromotionMark{};
+    const auto wal_term = by_hand ? std::nullopt : failover::term_of(*view().local_node());
+    const auto rewind = [this, to, mark, history = source.history, wal_term, done] {
+        // A second attempt keeps the note of the first.
+        if (auto& server = world_.server(node_); !server.rewinding)
+            server.acknowledged = failover::acknowledged_limit(mark, history, server.timeline, wal_term);
+        rewind_in_place(to, done);
+    };
     if (own.state == ServerState::down) return step(5ms, rewind);
     if (lacks_only_recycled_wal(own, source)) return clone_beside(to, std::move(done));
 
-    const bool by_hand = world_.commands[static_cast<std::size_t>(node_)].get() == this;
     if (!own.primary && !by_hand) world_.rebuild_asked(node_, to);
     world_.stop_server(node_, false, mine(of_this_work(rewind)));
 }

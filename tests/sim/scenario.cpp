@@ -440,7 +440,8 @@ Scenario draw_liveness(std::uint64_t seed) {
     const Time until = settled + Time{dice.between(1s, 6s)};
     for (int faults = dice.below(5); faults > 0; --faults) {
         auto fault = draw_fault(dice, s, until, false);
-        if (dice.chance(0.05)) fault.kind = K::stall_stream, fault.lasts = 1h;
+        if (dice.chance(0.15))
+            fault.kind = pick(dice, std::vector{K::stall_stream, K::crash_postmaster, K::remove_shared_memory});
         scenario.faults.push_back(fault);
     }
     draw_orders(scenario, until);

@@ -46,10 +46,12 @@ enum class FaultKind {
     pgcm_promote,       // by hand on `node`, as are those that follow; nothing is forced
     pgcm_demote,        // with a method of its own where `other` is odd
     pgcm_follow,
-    change_rules,  // pgcm config set, begun on `node`; `other` is a RuleChange
-    kill_command,  // of the membership change in progress, which is run again after `lasts`
-    abandon,       // the host is never repaired; `other` is an Abandoned
-    stall_stream,  // the replication connection of `node` stays open, but delivers nothing
+    change_rules,          // pgcm config set, begun on `node`; `other` is a RuleChange
+    kill_command,          // of the membership change in progress, which is run again after `lasts`
+    abandon,               // the host is never repaired; `other` is an Abandoned
+    stall_stream,          // the replication connection of `node` stays open, but delivers nothing
+    crash_postmaster,      // kill -9 of it alone; a busy backend stays
+    remove_shared_memory,  // every new login fails until the server is restarted
 };
 // How a host stays for ever. Between hosts, a firewall may let connections through in one direction only.
 enum class Abandoned { dead, frozen, no_connections_in, no_connections_out };
@@ -104,10 +106,11 @@ struct Setting {
     bool late_names = false;
     // A minority is abandoned, and clients must commit again with the others (liveness.cpp).
     bool liveness = false;
-    milliseconds round_trip{0};    // between two hosts, beyond that of a local network
-    milliseconds repair_takes{0};  // a rewind or a clone, at most; 0: less than any lease
-    int wal_kept = 0;              // records that a server keeps without a slot; 0: all
-    bool calm = false;             // nothing in it is a reason for a failover
+    milliseconds round_trip{0};          // between two hosts, beyond that of a local network
+    milliseconds repair_takes{0};        // a rewind or a clone, at most; 0: less than any lease
+    int wal_kept = 0;                    // records that a server keeps without a slot; 0: all
+    std::optional<int> most_promotions;  // more are a violation
+    bool calm = false;                   // nothing in it is a reason for a failover
     Reconfigured reconfigured = Reconfigured::nothing;
     bool strict_varies() const { return reconfigured >= Reconfigured::strict; }
     // Enough nodes promise a new primary that no commit is acknowledged without it: the lease of the old one may go on.

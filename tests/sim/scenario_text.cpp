@@ -81,6 +81,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.wal_kept = std::stoi(value);
     else if (key == "suspect")
         s.suspect_after = duration();
+    else if (key == "most_promotions")
+        s.most_promotions = std::stoi(value);
     else if (key == "calm")
         s.calm = value == "1";
     else
@@ -124,6 +126,7 @@ std::string write(const Scenario& scenario) {
     if (s.liveness)
         out << " liveness=1 round_trip=" << s.round_trip.count() << " repair=" << s.repair_takes.count()
             << " wal_kept=" << s.wal_kept << " suspect=" << s.suspect_after.count();
+    if (s.most_promotions) out << " most_promotions=" << *s.most_promotions;
     if (s.calm) out << " calm=1";
     out << "\n";
     for (const auto& fault : scenario.faults)

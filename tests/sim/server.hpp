@@ -8,6 +8,7 @@
 #include "etcd.hpp"
 #include "model/lease.hpp"
 #include "model/lsn.hpp"
+#include "model/promise.hpp"
 #include "schedule.hpp"
 
 namespace pgcm::sim {
@@ -41,11 +42,14 @@ struct Server {
     int number = 0;
     bool witness = false;
     ServerState state = ServerState::down;
-    bool primary = false;         // out of recovery; false for a witness too, which needs no distinction
-    bool by_hand = false;         // a person started it, so nobody's rules brought it up
-    bool standby_signal = false;  // of the directory
-    bool rewinding = false;       // a rewind died half-way: not to be started
-    unsigned life = 0;            // counts starts and ends of the postmaster
+    bool primary = false;                  // out of recovery; false for a witness too, which needs no distinction
+    bool by_hand = false;                  // a person started it, so nobody's rules brought it up
+    bool standby_signal = false;           // of the directory
+    bool rewinding = false;                // a rewind died half-way: not to be started
+    std::optional<Progress> acknowledged;  // as noted in the marker of that rewind
+    bool orphaned = false;                 // a backend of the dead postmaster still runs, and prevents a start
+    bool logins_fail = false;              // its shared memory was removed
+    unsigned life = 0;                     // counts starts and ends of the postmaster
     bool promoting = false;
 
     // on disk

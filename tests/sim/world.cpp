@@ -118,6 +118,7 @@ void World::at(int number, BootTime when, std::function<void()> what) {
 
 void World::kill_server(int node) {
     auto& s = server(node);
+    s.orphaned = s.logins_fail = false;
     if (s.state == ServerState::down) return;
     s.state = ServerState::down;
     s.stopped_at = schedule.now();
@@ -147,6 +148,7 @@ void World::closed_for_agents(int node) {
 
 void World::stop_server(int node, bool immediately, std::function<void()> stopped) {
     auto& s = server(node);
+    s.orphaned = false;
     if (s.state == ServerState::down) return schedule.after(0ms, std::move(stopped));
     const auto takes = immediately ? std::min(host(node).stop_takes, Time{100ms}) : host(node).stop_takes;
     // A session that waits for a standby, or one that is stuck, holds a fast stop up; others may commit meanwhile.
@@ -161,7 +163,7 @@ void World::stop_server(int node, bool immediately, std::function<void()> stoppe
 
 bool World::start_server(int node) {
     auto& s = server(node);
-    if (s.state != ServerState::down || !host(node).on || s.rewinding) return false;
+    if (s.state != ServerState::down || !host(node).on || s.rewinding || s.orphaned) return false;
     s.state = ServerState::starting;
     const auto life = ++s.life;
     schedule.after(host(node).start_takes + dice.between(0ms, 60ms), [this, node, life] {
@@ -243,6 +245,7 @@ void World::promote_server(int node) {
             promoted.replayed = promoted.wal.size();
             promoted.history.push_back({promoted.timeline, lsn_of(promoted.wal.size())});
             ++promoted.timeline.value;
+            if (setting.most_promotions && ++promotions_ > *setting.most_promotions) violated("too many promotions");
             end_streams(node);
             note(name_of_host(node) + " is primary on timeline " + std::to_string(promoted.timeline.value));
             // One whose host was frozen amid it may come out of it late, before anybody can stop it.
@@ -326,7 +329,7 @@ void World::client(int number) {
 
 void World::try_write(int, int node) {
     auto& s = server(node);
-    if (!s.writable() || host(node).paused > 0 || !host(node).on) return;
+    if (!s.writable() || s.logins_fail || host(node).paused > 0 || !host(node).on) return;
     const auto row = next_row_++;
     s.wal.push_back(row);
     const auto set = waits_of(s.waits_by, nodes());

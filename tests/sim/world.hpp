@@ -175,6 +175,7 @@ class World {
     void start_asked(int node);
     void rebuild_asked(int node, int primary);
     void voted(int voter, int agent, Term promised, bool newly, Time asked);
+    void voted_by_proxy(int voter, int agent);
     void handed_over(int agent, Time asked);
     void proven_dead(int taker, Time refused);
     void judged(int node, const View& seen, const Decision& decision);
@@ -235,6 +236,7 @@ class World {
     void found_by_agent(int node, unsigned life, Time within);
     void heal();
     void abandon(int node, Abandoned how);
+    void jam_server(FaultKind kind, int node);
     void await_commits();
     bool could_lose_commit() const;
     void recycle_wal(int node);
@@ -292,6 +294,7 @@ class World {
         Term term;  // of the primary
     };
     std::vector<Acknowledged> acknowledged_;
+    int promotions_ = 0;
     Time acknowledged_at_{0};
     Time committing_since_{0};  // without a noticeable pause, until acknowledged_at_
     Record next_row_ = 1;

@@ -162,6 +162,16 @@ bool is_zombie(int pid) {
     return StatFields{pid}.field(0) == "Z";
 }
 
+bool is_forked_child(int pid) {
+    constexpr std::size_t flags_field = 6;
+    constexpr unsigned forked_without_exec = 0x40;  // the kernel's PF_FORKNOEXEC
+    const StatFields stat{pid};
+    const auto text = stat.field(flags_field);
+    unsigned flags = 0;
+    std::from_chars(text.data(), text.data() + text.size(), flags);
+    return (flags & forked_without_exec) != 0;
+}
+
 std::optional<std::size_t> find_server_processes(const ServedDirectory& directory, std::span<int> found) {
     auto count = walk(directory, found);
     // The walk misses a child whose number begins anew below the place it has reached, when its parent ends meanwhile.

@@ -89,6 +89,10 @@ bool is_zombie(int /*pid*/) {
     return false;
 }
 
+bool is_forked_child(int /*pid*/) {
+    return false;
+}
+
 // Each of PostgreSQL's processes reads its signals from a pipe of that name, and answers.
 bool signal_server_process(int pid, const ServedDirectory& directory, int signal) {
     if (!is_server_process(pid, directory)) return false;

@@ -153,6 +153,15 @@ Result<void> clear_rewinding(const ServerFiles& place) {
     return remove_file(mark_in_state(place));
 }
 
+std::optional<Progress> acknowledged_before_rewinding(const ServerFiles& place) {
+    const auto text = read_file(mark_in_state(place)).value_or(std::nullopt).value_or("");
+    const auto line = text.rfind(acknowledged_line);
+    if (line == std::string::npos || !text.ends_with('\n')) return std::nullopt;
+
+    const auto begin = line + acknowledged_line.size();
+    return parse_progress(text.substr(begin, text.size() - 1 - begin));
+}
+
 Result<bool> is_marked_rewinding(const ServerFiles& place) {
     if (const auto beside = exists(mark_beside(place)); beside && *beside) return true;
     return exists(mark_in_state(place));

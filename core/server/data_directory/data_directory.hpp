@@ -115,6 +115,9 @@ Result<void> mark_rewinding(const ServerFiles& place, const std::string& why);
 Result<void> clear_rewinding(const ServerFiles& place);
 // Error: it cannot be known.
 Result<bool> is_marked_rewinding(const ServerFiles& place);
+// The mark may end with a line for LocalHost::acknowledged.
+inline constexpr std::string_view acknowledged_line = "\nacknowledged up to ";
+std::optional<Progress> acknowledged_before_rewinding(const ServerFiles& place);
 
 // Keeps the configuration files inside the data directory (*.conf, certificates and keys, conf.d), which pg_rewind and
 // pg_basebackup replace by the primary's (FACTS.md 16). While the rewinding mark is there, a set that was kept before

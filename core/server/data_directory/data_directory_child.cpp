@@ -13,6 +13,7 @@
 #include "server/data_directory/server_error.hpp"
 #include "server/data_directory/used_places.hpp"
 #include "server/data_directory/wal_archive.hpp"
+#include "server/data_directory/wal_files.hpp"
 
 namespace pgcm::server {
 
@@ -165,6 +166,10 @@ asio::awaitable<Result<void>> DataDirectory::prepare_runtime_files() {
 }
 asio::awaitable<Result<void>> DataDirectory::prepare_recovery() {
     return call(change(), server::prepare_recovery, files(), command_timeout_ / 6);
+}
+asio::awaitable<Result<void>> DataDirectory::write_segment(Timeline timeline, Lsn begin, std::uint64_t segment_bytes,
+                                                           std::string wal) {
+    return call(change(), server::write_segment, settings_.data_dir, timeline, begin, segment_bytes, std::move(wal));
 }
 asio::awaitable<Result<void>> DataDirectory::record_timeline(Timeline timeline, std::string history) {
     return call(change(), server::record_timeline, files(), timeline, std::move(history));

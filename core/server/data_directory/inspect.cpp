@@ -43,6 +43,7 @@ void look_at_processes(LocalHost& host, const std::string& data_dir) {
         host.postmaster_pid = (*file)->pid;
     else if (!processes.empty())
         host.postmaster_pid = postmaster_among(processes);
+    host.orphaned = !named && !processes.empty() && std::ranges::all_of(processes, is_forked_child);
     if (named || !processes.empty())
         host.process = Process::running;
     else
@@ -75,6 +76,7 @@ LocalHost look(const ServerFiles& place, std::optional<ControlData>& control) {
         host.rewinding = *marked;
     else
         note(host, marked.error().what);
+    if (host.rewinding) host.acknowledged = acknowledged_before_rewinding(place);
     if (host.directory_role == DataDirectoryRole::empty || host.directory_role == DataDirectoryRole::unknown)
         return host;
     if (const auto data = read_control_data(place.bin_dir, place.data_dir)) {

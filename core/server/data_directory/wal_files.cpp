@@ -1,5 +1,7 @@
 #include "server/data_directory/wal_files.hpp"
 
+#include <fmt/format.h>
+
 #include <array>
 #include <cstdlib>
 #include <cstring>
@@ -59,6 +61,14 @@ Result<std::string> read_wal_file(const std::string& path) {
     auto contents = read_whole(path, largest_segment, Pipe::passed_over);
     if (!contents) return fail("could not read " + path + ": " + contents.error().message());
     return std::move(*contents);
+}
+
+Result<void> write_segment(const std::string& data_dir, Timeline timeline, Lsn begin, std::uint64_t segment_bytes,
+                           std::string wal) {
+    wal.resize(segment_bytes);
+    const auto path = fmt::format("{}/pg_wal/{:08X}{:08X}{:08X}", data_dir, timeline.value, begin.value >> 32U,
+                                  (begin.value & 0xFFFF'FFFFU) / segment_bytes);
+    return write_file(path, wal);
 }
 
 }  // namespace pgcm::server

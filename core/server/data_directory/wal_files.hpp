@@ -27,4 +27,8 @@ Result<std::vector<WalFile>> wal_files(const std::string& data_dir);
 
 Result<std::string> read_wal_file(const std::string& path);
 
+// Replaces the segment that begins at `begin` by this WAL, padded with zeros to `segment_bytes`.
+Result<void> write_segment(const std::string& data_dir, Timeline timeline, Lsn begin, std::uint64_t segment_bytes,
+                           std::string wal);
+
 }  // namespace pgcm::server

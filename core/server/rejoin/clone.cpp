@@ -262,7 +262,7 @@ Done Rejoin::by_clone_in_place() {
         before.emplace_back("rehearse", "check that pg_basebackup can run", [this] { return rehearse(); });
     if (!commands_only)
         before.emplace_back("mark", "mark the data directory as being replaced",
-                            [this] { return data().mark_rewinding("clone in place from " + request_.to.str()); });
+                            [this] { return mark_unusable("clone in place from " + request_.to.str()); });
     if (done) done = co_await runner_.run(std::move(before));
     if (done && !cloned_) done = co_await empty_place();
     if (done && !cloned_) done = co_await clone_into(settings().data_dir, true);

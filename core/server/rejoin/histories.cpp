@@ -1,8 +1,11 @@
 // What the local data directory and the primary have of one history.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
 
+#include "failover/repair.hpp"
+#include "postgres/role_settings.hpp"
 #include "postgres/timeline_history.hpp"
 #include "server/rejoin/rejoin.hpp"
 #include "server/rejoin/target_timeline.hpp"
@@ -78,11 +81,25 @@ std::optional<WalEnd> Rejoin::fork_by_numbers() const {
     return fork;
 }
 
+// pg_rewind would succeed, and the server would then wait for that WAL in vain.
+asio::awaitable<bool> Rejoin::primary_has_recycled(WalEnd fork) {
+    const auto later = std::ranges::upper_bound(history_, fork.timeline, {}, &TimelineSwitch::timeline);
+    const auto timeline = later == history_.end() ? *facts_.timeline : later->timeline;
+    const WalEnd first_byte{timeline, Lsn{fork.lsn.value + 1}, fork.segment_bytes};
+
+    constexpr std::string_view undefined_file = "58P01";
+    const auto read = co_await read_wal(site_, request_.upstream, first_byte, fork.lsn);
+    co_return !read && read.error().sqlstate == undefined_file;
+}
+
 // Why they parted earlier than pg_rewind would see; empty when they did not, or when the WAL to tell it by is gone:
 // then pg_rewind itself, or the start after it, fails for want of it.
 asio::awaitable<std::string> Rejoin::against_the_fork() {
     const auto fork = fork_by_numbers();
     if (!fork || !visible()) co_return "";
+    if (!survey_.restore_command && co_await primary_has_recycled(*fork))
+        co_return primary_.called() + " has already removed the WAL after the fork point " + to_string(fork->lsn);
+
     const std::vector<Timeline> timelines{*survey_.timeline, fork->timeline};
     for (const auto from : fork->beginnings()) {
         const auto here = co_await data().read_wal(timelines, fork->segment_bytes, from, fork->lsn.value - from.value);
@@ -94,6 +111,21 @@ asio::awaitable<std::string> Rejoin::against_the_fork() {
                               to_string(fork->lsn), to_string(fork->timeline));
     }
     co_return "";
+}
+
+// The server is stopped by now, so the survey shows every timeline that it has received.
+Done Rejoin::mark_unusable(std::string why) {
+    if (auto surveyed = co_await survey_again(); !surveyed) co_return surveyed;
+
+    if (request_.rebuild_lock && !turn_) (void)co_await await_turn(false);
+
+    auto limit = survey_.host.acknowledged;  // of an earlier attempt, which saw the data
+    const auto source = postgres::parse_mark(mark_);
+    if (request_.notes_acknowledged && !survey_.host.rewinding && source && survey_.timeline)
+        limit = failover::acknowledged_limit(*source, history_, *survey_.timeline, request_.wal_term);
+
+    if (limit) why += std::string{acknowledged_line} + to_string(*limit);
+    co_return co_await data().mark_rewinding(std::move(why));
 }
 
 }  // namespace pgcm::server

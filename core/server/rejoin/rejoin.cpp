@@ -92,6 +92,7 @@ Done Rejoin::look() {
 // Why pg_rewind would not help; empty when it may.
 std::string Rejoin::against_rewind() const {
     if (survey_.host.rewinding) return "an earlier pg_rewind was interrupted";
+    if (request_.is_behind_fork) return "the local WAL ends before the fork point, so there is nothing to rewind";
     if (!settings().commands.rewind.empty()) return {};
     if (survey_.missing.contains("pg_rewind")) return "there is no pg_rewind in " + settings().bin_dir;
     if (!visible()) return "there is no data directory";
@@ -233,7 +234,8 @@ Done Rejoin::provide_our_slot() {
 // Much may have happened since the rejoin was decided: a checkpoint or a clone takes minutes. Another standby may be
 // down for its own by now, and without both votes the primary would be stopped. As long as the primary answers there is
 // no hurry: this server goes on.
-Detail Rejoin::await_turn() {
+// A server that is down already does not wait, but its lock keeps the standbys that still have their data running.
+Detail Rejoin::await_turn(bool may_wait) {
     turn_.emplace(executor_, site_.resolver, request_.upstream, primary_.called(), site_.command_timeout);
     // Anybody may lock what they like; only sessions of our role are in the way.
     const auto lock = fmt::format(
@@ -244,6 +246,7 @@ Detail Rejoin::await_turn() {
     for (;;) {
         const auto mine = co_await turn_->get("take the rebuild lock on", lock);
         if (!mine) co_return fail(mine.error());
+        if (!may_wait) co_return std::string{};
         if (mine->single() == "t" && (!request_.rebuild_lock->spares_vote || request_.rebuild_lock->spares_vote()))
             co_return std::string{};
         co_await pause_for(100ms);
@@ -257,7 +260,7 @@ Done Rejoin::stop_local() {
     Steps steps;
     if (request_.rebuild_lock && votes && !turn_)
         steps.emplace_back("turn", "wait until the primary keeps its quorum without this standby",
-                           [this] { return await_turn(); });
+                           [this] { return await_turn(true); });
     steps.emplace_back("stop", "stop the local server", [this] {
         stopped_ = true;
         return site_.server.stop(StopMode::clean, site_.command_timeout);

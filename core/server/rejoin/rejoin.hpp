@@ -32,7 +32,7 @@ class Rejoin {
     Done by(RejoinMethod method);
     Done by_reattaching();
     Done provide_our_slot();
-    Detail await_turn();
+    Detail await_turn(bool may_wait);
     Done stop_local();
     Done ask_primary_again();
     Detail start();
@@ -47,6 +47,8 @@ class Rejoin {
     asio::awaitable<std::string> against_reattaching();
     std::optional<WalEnd> fork_by_numbers() const;
     asio::awaitable<std::string> against_the_fork();
+    asio::awaitable<bool> primary_has_recycled(WalEnd fork);
+    Done mark_unusable(std::string why);
 
     // preserve_wal.cpp
     asio::awaitable<std::optional<TimelineSwitch>> proven_fork();
@@ -91,6 +93,10 @@ class Rejoin {
     asio::awaitable<bool> slot_is_free(milliseconds patience);
     Done empty_place();
     Detail rehearse();
+
+    // fetch_wal.cpp
+    asio::awaitable<Result<Lsn>> flush_primary_wal();
+    Detail fetch_wal_since(Lsn begin);
 
     // verify_streaming.cpp
     // What one end tells of the stream; an end that the role may not see into, or that lets nobody in, is hidden.

@@ -116,6 +116,7 @@ Detail Rejoin::checkpoint_primary() {
     for (;;) {
         const auto facts = co_await facts_of(primary_);
         if (!facts) co_return fail(facts.error());
+        if (facts->timeline == facts_.timeline) facts_.lsn = facts->lsn;  // pg_rewind copies the WAL before it
         if (facts->control_timeline && facts->control_timeline == facts->timeline)
             co_return written ? "done" : "it has had one since its promotion; " + trouble;
         const bool checkpointing = co_await primary_is_checkpointing();
@@ -214,7 +215,7 @@ Done Rejoin::by_rewind() {
     if (visible()) {
         steps.emplace_back("save", "save the configuration", [this] { return data().save_configuration(); });
         steps.emplace_back("mark", "mark the data directory as being rewound",
-                           [this] { return data().mark_rewinding("pg_rewind from " + request_.to.str()); });
+                           [this] { return mark_unusable("pg_rewind from " + request_.to.str()); });
         if (settings().commands.rewind.empty()) {
             steps.emplace_back("recover", "run crash recovery", [this] { return recover_alone(); });
             steps.emplace_back("keep_wal", "retain the WAL needed for recovery",
@@ -231,6 +232,9 @@ Done Rejoin::by_rewind() {
     }
     if (done && visible()) {
         done = co_await runner_.step("restore", "restore the configuration and the WAL", [this] { return restore(); });
+        if (done)
+            done = co_await runner_.step("fetch_wal", "fetch the WAL that was written during the rewind",
+                                         [this] { return fetch_wal_since(facts_.lsn.value_or(Lsn{})); });
         if (done)
             done = co_await runner_.step("standby", "configure it as a standby of " + primary_.called(),
                                          [this] { return make_standby(); });

@@ -1,0 +1,101 @@
+#include "failover/contact.hpp"
+
+#include <algorithm>
+
+#include "failover/decision_context.hpp"
+#include "failover/promises.hpp"
+#include "failover/proxy_vote.hpp"
+
+namespace pgcm::failover {
+namespace {
+
+// For this long after a stall, it counts towards a longer wait for the primary.
+constexpr auto stall_memory = 5min;
+
+bool is_silent(const Observation& node) {
+    return node.reach == Reach::silent || node.reach == Reach::stalled;
+}
+
+void track_majority(State& state, const View& view, const Policy& policy) {
+    const auto reachable = std::ranges::count_if(view.voters(), [&](const Observation* voter) {
+        return voter->node == view.local || can_vote(*voter, view, policy);
+    });
+    const bool lacks_majority = policy.quorum == Quorum::majority && reachable < majority_of(policy.voters());
+
+    if (lacks_majority && !state.no_majority_since) state.no_majority_since = view.at;
+    if (!lacks_majority && std::exchange(state.no_majority_since, std::nullopt)) state.majority_back_at = view.at;
+}
+
+// When both the local server and another voter had last answered. A server that is stopped or restarts does not stall.
+std::optional<BootTime> last_contact(const View& view, const Observation& local) {
+    std::optional<BootTime> with_others;
+    for (const auto* voter : view.voters())
+        if (voter != &local) with_others = std::max(with_others, voter->last_contact);
+
+    const bool is_down = local.reach == Reach::refused || local.reach == Reach::rejecting;
+    return is_down ? with_others : std::min(with_others, local.last_contact);
+}
+
+void track_stalls(State& state, const View& view, const Policy& policy) {
+    if (state.stalled_at && view.at >= *state.stalled_at + stall_memory) {
+        state.stalled_at.reset();
+        state.stalls = {};
+    }
+
+    const auto* local = view.local_node();
+    const bool was_primary = local != nullptr && state.by_promises && state.last_primary == view.local;
+    const auto contact = was_primary ? last_contact(view, *local) : std::nullopt;
+    const auto before = std::exchange(state.in_contact_at, contact);
+    if (!before || !contact) return;
+
+    // A longer gap ends the lease, so waiting for the primary would not have kept it.
+    const auto gap = to_ms(*contact - *before);
+    if (gap <= policy.scan_period + policy.suspect_after || gap >= policy.lease_ttl) return;
+    state.stalls = {state.stalls.count + 1, std::max(state.stalls.longest, gap)};
+    state.stalled_at = view.at;
+}
+
+// How long a silent primary is waited for. One stall can happen anywhere, and must not slow down the next failover.
+milliseconds stall_tolerance(const DecisionContext& context) {
+    auto stalls = context.state.stalls;
+    for (const auto& node : context.view.nodes) {
+        if (node.node == context.local.node) continue;
+        const auto reported = word_of(node.node, context.view, context.policy).value_or(Word{}).stalls;
+        stalls = {stalls.count + reported.count, std::max(stalls.longest, reported.longest)};
+    }
+    return stalls.count < 2 ? 0ms : std::min(stalls.longest * 3 / 2, context.policy.lease_ttl);
+}
+
+}  // namespace
+
+void track_contact(State& state, const View& view, const Policy& policy) {
+    track_majority(state, view, policy);
+    track_stalls(state, view, policy);
+}
+
+bool is_without_majority(const View& view, const State& state, const Policy& policy) {
+    return state.no_majority_since && view.at >= *state.no_majority_since + policy.lease_ttl;
+}
+
+bool reports_no_majority(const Observation& node, const View& view, const Policy& policy) {
+    return node.node != view.local && word_of(node.node, view, policy).value_or(Word{}).no_majority;
+}
+
+std::optional<BootTime> primary_expected_until(const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const auto* last = state.last_primary ? view.find(*state.last_primary) : nullptr;
+    if (last == nullptr || last->reach == Reach::accepting || !last->last_contact) return std::nullopt;
+
+    std::optional<BootTime> until;
+    if (is_silent(*last)) until = state.no_primary_since.value_or(view.at) + stall_tolerance(context);
+
+    // After an outage of the network the links return one by one. The primary may have been fenced meanwhile; it has
+    // the most WAL, so waiting for its restart saves a rewind.
+    const auto back_at = state.no_majority_since ? std::optional(view.at) : state.majority_back_at;
+    const bool was_outage = back_at > state.no_primary_since && *back_at < *last->last_contact + 2 * policy.lease_ttl;
+    if (was_outage)
+        until = std::max<std::optional<BootTime>>(until, *back_at + policy.scan_period + policy.probe_timeout);
+    return until > view.at ? until : std::nullopt;
+}
+
+}  // namespace pgcm::failover

@@ -1,0 +1,52 @@
+#include "failover/repair.hpp"
+
+#include <algorithm>
+
+#include "failover/decision_context.hpp"
+
+namespace pgcm::failover {
+
+// The directory is inspected only while the server is down, so an older inspection may show a repair that is long over.
+static bool has_unusable_directory(const View& view, const State& state) {
+    const auto* local = view.local_node();
+    if (local == nullptr || local->reach == Reach::accepting || !view.host) return false;
+    return view.host->rewinding && view.host->looked_at >= state.local_down_since.value_or(local->asked_at);
+}
+
+bool is_under_repair(const View& view, const State& state) {
+    return state.operation == name_of(ActionKind::rejoin) || has_unusable_directory(view, state);
+}
+
+bool awaits_new_source(const View& view, const State& state) {
+    return !state.operation && has_unusable_directory(view, state) && view.host->process == Process::stopped;
+}
+
+// The source was elected with every commit of the earlier terms, so all of those lie before its promotion.
+std::optional<Progress> acknowledged_limit(const PromotionMark& source, const std::vector<TimelineSwitch>& history,
+                                           Timeline timeline, std::optional<Term> wal_term) {
+    const bool is_current_marker = !history.empty() && history.back().timeline < source.timeline;
+    const bool predates_source = timeline < source.timeline && wal_term.value_or(0) < source.term;
+    if (!is_current_marker || !predates_source) return std::nullopt;
+    return Progress{wal_term.value_or(source.term - 1), history.back().end};
+}
+
+// pg_rewind and pg_basebackup notice a lost host only after half a minute, and a frozen one after many. Until then the
+// node could give no promise. A source that is back within lease.ttl spares it a clone.
+void abandon_hopeless_rejoin(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (!state.rejoin_source || !context.under_lease()) return;
+
+    const bool is_replaced = serving.size() == 1 && serving.front()->node != state.rejoin_source &&
+                             leads_by_lease(context, *serving.front());
+    const bool has_candidate = std::ranges::any_of(view.nodes, [&](const Observation& node) {
+        return node.node != context.view.local && accepts_as(Role::standby, node);
+    });
+    const bool is_lost = state.no_primary_since && view.at >= *state.no_primary_since + policy.lease_ttl;
+    if (!is_replaced && !(is_lost && has_candidate)) return;
+
+    context.say(Rule::rejoin_source_lost, state.rejoin_source);
+    context.act(ActionKind::fence, local.node);
+    context.decision.fence_at = view.at;
+}
+
+}  // namespace pgcm::failover

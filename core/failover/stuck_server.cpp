@@ -1,0 +1,77 @@
+#include "failover/stuck_server.hpp"
+
+#include <algorithm>
+
+#include "failover/decision_context.hpp"
+
+namespace pgcm::failover {
+namespace {
+
+// TCP sends again within this time after a shorter outage. After a longer one it waits as long as the outage lasted.
+constexpr milliseconds longest_silence = 3s;
+
+}  // namespace
+
+bool is_system_error(std::string_view sqlstate) {
+    constexpr std::string_view system_error = "58", internal_error = "XX";
+    return sqlstate.starts_with(system_error) || sqlstate.starts_with(internal_error);
+}
+
+bool is_stream_stalled(const Observation& local, const Observation& primary, const View& view) {
+    const bool is_silent = local.wal_receiver && local.wal_receiver->message_age >= longest_silence;
+    if (!is_silent || !primary.replicas || (view.host && view.host->disk_stalled)) return false;
+
+    // A new walreceiver starts only when replay has caught up; the last record may be incomplete.
+    constexpr std::uint64_t little_to_replay = 1ULL << 20U;
+    const auto received = position(local);
+    if (!received || !local.replayed || bytes_between(*local.replayed, *received) > little_to_replay) return false;
+
+    return std::ranges::any_of(*primary.replicas, [&](const Replica& replica) {
+        return replica.application_name == application_name(local.node) && replica.sent > received;
+    });
+}
+
+bool restart_stalled_stream(DecisionContext& context, const Observation& primary) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    constexpr int first_with_reload = 130000;  // FACTS.md 36
+    if (!state.stream_stalled_since || local.server_version.value_or(0) < first_with_reload) return false;
+
+    // The primary may have been probed after this standby, or the WAL may still be on its way.
+    const auto overdue_at = *state.stream_stalled_since + 2 * primary.took + 2 * soon;
+    if (local.asked_at < overdue_at) {
+        context.look_again(overdue_at);
+        return false;
+    }
+    context.say(Rule::stream_stalled, primary.node, {{"age_ms", local.wal_receiver->message_age->count()}});
+    context.act(ActionKind::detach, local.node);
+    return true;
+}
+
+bool stop_stuck_server(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (!policy.managed || !view.host) return false;
+    const bool is_down = local.reach != Reach::accepting;
+    const bool runs = is_down && view.host->process == Process::running && view.host->looked_at >= context.down_since();
+
+    // One that fails again after a start is not restarted in a loop: gave_up_on() replaces a primary.
+    const bool logins_fail = is_system_error(local.sqlstate) && !state.local_started_at && (runs || !is_down);
+    const auto down_for = view.at - std::max(context.down_since(), state.local_started_at.value_or(BootTime{}));
+    const bool standby_hangs = runs && local.reach == Reach::stalled && down_for >= policy.primary_start_timeout &&
+                               view.host->directory_role == DataDirectoryRole::standby;
+
+    std::string cause;
+    if (runs && view.host->orphaned) {
+        context.say(Rule::postmaster_died, local.node);
+        cause = orphaned_backends;
+    } else if (logins_fail) {
+        context.say(Rule::logins_fail, local.node, {{"sqlstate", local.sqlstate}, {"message", local.message}});
+    } else if (standby_hangs) {
+        context.say(Rule::standby_hangs, local.node, {{"since_ms", to_ms(down_for).count()}});
+    } else {
+        return false;
+    }
+    context.act(ActionKind::stop, local.node, std::move(cause));
+    return true;
+}
+
+}  // namespace pgcm::failover
