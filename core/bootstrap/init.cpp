@@ -7,6 +7,7 @@
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/invitation.hpp"
+#include "bootstrap/mounted_directory.hpp"
 #include "bootstrap/other_clusters.hpp"
 #include "bootstrap/patroni.hpp"
 #include "bootstrap/roles.hpp"
@@ -16,6 +17,7 @@
 #include "config/upgraded_paths.hpp"
 #include "config/values.hpp"
 #include "os/host_shutdown.hpp"
+#include "os/removal.hpp"
 #include "postgres/lock_keys.hpp"
 #include "postgres/password.hpp"
 
@@ -75,6 +77,9 @@ class Init {
     void run_steps() {
         using server::with_detail;
         auto& steps = *steps_;
+        if (is_mount_point(server_.data_dir))
+            steps.step("mount_point", "prepare the mount point " + server_.data_dir,
+                       [&] { return prepare_mount_point(server_); });
         if (!server_.exists)
             steps.step("create", "create server " + server_.called(),
                        [&] { return with_detail(create_server(server_), server_.data_dir); });

@@ -11,6 +11,7 @@
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/inviting_cluster.hpp"
+#include "bootstrap/mounted_directory.hpp"
 #include "bootstrap/other_clusters.hpp"
 #include "bootstrap/patroni.hpp"
 #include "bootstrap/programs.hpp"
@@ -104,6 +105,9 @@ class Join {
             hba_block_ = std::move(*block);
             return cluster_.client_address;
         });
+        if (is_mount_point(server_.data_dir))
+            steps.step("mount_point", "prepare the mount point " + server_.data_dir,
+                       [&] { return prepare_mount_point(server_); });
         const bool has_files = exists(server_.config_dir() + "/postgresql.conf").value_or(true);
         if (!server_.exists && server_.is_debian_cluster() && !has_files)
             steps.step("create", "create server " + server_.called(), [&] { return create_debian_cluster(); });
@@ -342,7 +346,7 @@ class Join {
         server_.port = created->port;
         has_default_files_ = true;
 
-        auto done = remove_tree(server_.data_dir);
+        auto done = remove_data_directory(server_);
         if (done) done = plan_configuration();
         return server::with_detail(done, "port " + server_.port);
     }
@@ -351,7 +355,7 @@ class Join {
         const auto backup = backup_name(server_.data_dir);
         auto done = write_file(found_empty(), "pgcm join has checked this server\n");
         if (done && server_.runs) done = steps_->stop_server();
-        if (done) done = rename_durably(server_.data_dir, backup);
+        if (done) done = move_data_directory(server_, backup);
         return server::with_detail(done, "kept as " + backup);
     }
 

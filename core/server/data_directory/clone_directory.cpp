@@ -5,32 +5,47 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "os/clock.hpp"
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
+#include "server/data_directory/mounted_swap.hpp"
+#include "server/data_directory/own_files.hpp"
 #include "server/data_directory/used_places.hpp"
 
 namespace pgcm::server {
 namespace {
 
-constexpr std::string_view old_suffix = ".pgcm-old-";
 constexpr std::string_view own_prefix = "pgcm-";  // of a place that one copy alone has
 
+std::string copy_path(const std::string& data_dir, std::string_view name) {
+    if (is_mount_point(data_dir)) return fmt::format("{}/{}{}", data_dir, inner_copy_prefix, name);
+    return fmt::format("{}.pgcm-{}", data_dir, name);
+}
+
 std::string ready_path(const ServerFiles& place) {
-    return real_place(place.data_dir) + ".pgcm-ready";
+    return copy_path(real_place(place.data_dir), "ready");
+}
+
+std::string unused_old_path(const std::string& data_dir, const std::string& stamp) {
+    const auto stamped = copy_path(data_dir, "old-" + stamp);
+    auto path = stamped;
+    for (int i = 2; exists(path).value_or(false); ++i) path = fmt::format("{}-{}", stamped, i);
+    return path;
 }
 
 // Oldest first: the stamp sorts.
 Result<std::vector<std::string>> old_directories(const std::string& data_dir) {
+    const auto unstamped = copy_path(data_dir, "old-");
+    const auto folder = parent_of(unstamped), prefix = base_name(unstamped);
     // The server of a container lies where only its own programs see it.
-    if (const auto there = exists(parent_of(data_dir)); there && !*there) return {};
-    const auto names = names_in(parent_of(data_dir));
+    if (const auto there = exists(folder); there && !*there) return {};
+    const auto names = names_in(folder);
     if (!names) return fail(names.error());
-    const auto prefix = base_name(data_dir) + std::string{old_suffix};
     std::vector<std::string> found;
     for (const auto& name : *names) {
         const auto stamp = name.starts_with(prefix) ? name.substr(prefix.size()) : "";
         if (!stamp.empty() && stamp.find_first_not_of("0123456789TZ-") == std::string::npos)
-            found.push_back(parent_of(data_dir) + "/" + name);
+            found.push_back(fmt::format("{}/{}", folder, name));
     }
     return found;
 }
@@ -110,18 +125,18 @@ Result<void> move_wal(const std::string& directory, const std::string& to) {
 }
 
 std::string clone_path(const ServerFiles& place) {
-    return real_place(place.data_dir) + ".pgcm-new";
+    return copy_path(real_place(place.data_dir), "new");
 }
 
 std::string clone_obstacle(const ServerFiles& place) {
     const auto data_dir = real_place(place.data_dir);
-    const auto mounts = mount_points();
-    if (std::find(mounts.begin(), mounts.end(), data_dir) != mounts.end())
-        return data_dir + " is a mount point and cannot be renamed";
     if (const auto inside = mount_point_inside(place); !inside.empty())
         return inside + " is a mount point inside the data directory, and a clone beside would not keep it";
-    if (refusal(parent_of(data_dir), to_write | to_run))
+    if (is_mount_point(data_dir)) {
+        if (auto obstacle = mounted_swap_obstacle(data_dir); !obstacle.empty()) return obstacle;
+    } else if (refusal(parent_of(data_dir), to_write | to_run)) {
         return fmt::format("{} is not writable by the server's user", parent_of(data_dir));
+    }
     const auto wal = data_dir + "/pg_wal";
     if (is_link(wal) && refusal(real_place(wal), to_write | to_run))
         return fmt::format("{} is not writable by the server's user", real_place(wal));
@@ -145,7 +160,8 @@ bool is_restored_in_part(const ServerFiles& place) {
 
 Result<void> discard_clone(const ServerFiles& place) {
     if (auto removed = remove_copy(place, clone_path(place)); !removed) return removed;
-    const auto standing = exists(real_place(place.data_dir));
+    const auto data_dir = real_place(place.data_dir);
+    const auto standing = exists(is_mount_point(data_dir) ? data_dir + "/PG_VERSION" : data_dir);
     if (!standing) return fail(standing.error());
     // Without a data directory a complete clone is all there is: finish_swap() puts it in place.
     return *standing ? remove_copy(place, ready_path(place)) : Result<void>{};
@@ -166,9 +182,9 @@ Result<void> swap_in(const ServerFiles& place, const std::string& stamp) {
     const auto standing = exists(data_dir);
     if (!standing) return fail(standing.error());
     if (*standing) {
-        auto old_path = data_dir + std::string{old_suffix} + stamp;
-        for (int i = 2; exists(old_path).value_or(true); ++i)
-            old_path = fmt::format("{}{}{}-{}", data_dir, old_suffix, stamp, i);
+        if (auto adopted = adopt_own_files(place, ready_path(place)); !adopted) return adopted;
+        const auto old_path = unused_old_path(data_dir, stamp);
+        if (is_mount_point(data_dir)) return swap_mounted(data_dir, old_path);
         if (auto moved = rename_durably(data_dir, old_path); !moved) return moved;
     }
     return rename_durably(ready_path(place), data_dir);
@@ -176,6 +192,11 @@ Result<void> swap_in(const ServerFiles& place, const std::string& stamp) {
 
 Result<bool> finish_swap(const ServerFiles& place) {
     const auto data_dir = real_place(place.data_dir);
+    if (is_mounted_swap_unfinished(data_dir))
+        return swap_mounted(data_dir, unused_old_path(data_dir, file_stamp(SystemClock{}.wall()))).map([] {
+            return true;
+        });
+
     const auto standing = exists(data_dir);
     const auto ready = exists(ready_path(place));
     if (!standing || !ready) return fail(standing ? ready.error() : standing.error());
@@ -192,7 +213,7 @@ Result<int> discard_old(const ServerFiles& place, bool keep_first) {
     for (const auto& path : *found)
         if (auto removed = remove_copy(place, path); !removed) return fail(removed.error());
     if (!found->empty())
-        if (auto synced = sync_directory(parent_of(data_dir)); !synced) return fail(synced.error());
+        if (auto synced = sync_directory(parent_of(found->front())); !synced) return fail(synced.error());
     return static_cast<int>(found->size());
 }
 
@@ -201,6 +222,8 @@ Result<void> empty_in_place(const ServerFiles& place) {
     if (auto idle = refuse_if_running(place); !idle) return idle;
     if (auto made = make_directory(data_dir); !made) return made;
     if (auto safe = refuse_if_shared(place); !safe) return safe;
+
+    if (auto saved = set_own_files_aside(place); !saved) return saved;
 
     auto in_use = places_of_other_servers(data_dir);
     in_use.insert(in_use.end(), {data_dir + "/lost+found", place.state_dir});

@@ -3,13 +3,14 @@
 //   DATA_DIR.pgcm-new             being made; worth nothing
 //   DATA_DIR.pgcm-ready           complete, configured and on disk
 //   DATA_DIR.pgcm-old-YYYYMMDDTHHMMSSZ   what stood there before
-// so that the next attempt knows what was done. Everything here blocks, as in data_directory.hpp.
+// so that the next attempt knows what was done. In a mount point they are inside (mounted_swap.hpp). Everything here
+// blocks, as in data_directory.hpp.
 
 #include "server/data_directory/data_directory.hpp"
 
 namespace pgcm::server {
 
-// Where a clone is made: the real data directory's name with ".pgcm-new".
+// Where a clone is made: the real data directory's name with ".pgcm-new", or a directory inside a mount point.
 std::string clone_path(const ServerFiles& place);
 
 // Tablespaces, and a pg_wal that is a symbolic link, lie outside the data directory. There each copy has a place of its
@@ -26,7 +27,7 @@ std::string wal_place_for_clone(const ServerFiles& place, const std::string& wal
 // Moves the pg_wal of a clone there, and leaves a symbolic link.
 Result<void> move_wal(const std::string& directory, const std::string& to);
 
-// Why no clone can be made beside it: a mount point, a parent that may not be written. Empty: none.
+// Why no clone can be made beside it: a mount point inside, a parent that may not be written. Empty: none.
 std::string clone_obstacle(const ServerFiles& place);
 
 // A mount point inside the data directory, such as pg_wal, which no clone can replace. Empty: none.
@@ -41,7 +42,7 @@ bool is_restored_in_part(const ServerFiles& place);
 Result<void> accept_clone(const ServerFiles& place);
 
 // The data directory becomes -old, -ready becomes the data directory. `stamp` is the time in UTC, YYYYMMDDTHHMMSSZ.
-// Refused while a process of the server lives.
+// The clone gets the node's own files (own_files.hpp). Refused while a process of the server lives.
 Result<void> swap_in(const ServerFiles& place, const std::string& stamp);
 
 // Finishes a swap that was interrupted between its two renames; true when there was one.

@@ -6,6 +6,7 @@
 #include "os/server_processes.hpp"
 #include "server/data_directory/auto_conf.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/own_files.hpp"
 #include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/runtime_files.hpp"
 
@@ -126,6 +127,7 @@ Result<void> prepare_start(const ServerFiles& place) {
         return fail(place.data_dir + " is not a PostgreSQL data directory",
                     "check postgres.data_dir: pgcm config show");
     if (auto prepared = prepare_runtime_files(place); !prepared) return prepared;
+    remove_empty_lost_and_found(place.data_dir);
     if (const auto standby = exists(place.data_dir + "/standby.signal"); standby && *standby)
         if (auto raised = raise_settings(place); !raised) return raised;
     return remove_files(place.data_dir, {"promote", "promote.signal", "fallback_promote"});

@@ -7,6 +7,7 @@
 #include "os/process.hpp"
 #include "server/data_directory/child_functions.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/own_files.hpp"
 #include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/runtime_files.hpp"
 #include "server/data_directory/saved_wal.hpp"
@@ -249,6 +250,12 @@ asio::awaitable<Result<void>> DataDirectory::adopt_configuration(std::string dir
 asio::awaitable<Result<void>> DataDirectory::discard_configuration() {
     return call(long_change(), server::discard_configuration, files());
 }
+asio::awaitable<Result<void>> DataDirectory::set_own_files_aside() {
+    return call(long_change(), server::set_own_files_aside, files());
+}
+asio::awaitable<Result<void>> DataDirectory::restore_own_files() {
+    return call(long_change(), server::restore_own_files, files());
+}
 asio::awaitable<Result<std::string>> DataDirectory::clone_path() {
     return call({}, server::clone_path, files());
 }
@@ -281,7 +288,7 @@ asio::awaitable<Result<void>> DataDirectory::move_wal(std::string directory, std
     return call(long_change(), server::move_wal, std::move(directory), std::move(to));
 }
 asio::awaitable<Result<void>> DataDirectory::swap_in() {
-    return call(change(), server::swap_in, files(), file_stamp(clock_.wall()));
+    return call(long_change(), server::swap_in, files(), file_stamp(clock_.wall()));
 }
 asio::awaitable<Result<bool>> DataDirectory::finish_swap() {
     return call(change(), server::finish_swap, files());

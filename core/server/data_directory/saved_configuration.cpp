@@ -1,5 +1,6 @@
 #include "os/files.hpp"
 #include "server/data_directory/data_directory.hpp"
+#include "server/data_directory/own_files.hpp"
 #include "server/data_directory/used_places.hpp"
 
 namespace pgcm::server {
@@ -14,6 +15,15 @@ struct Kept {
     std::string text;
     Ownership ownership;
 };
+
+// Only root can give a file to another user or group. PostgreSQL refuses a key of its own that others may read.
+Ownership ownership_of_copy(const Ownership& original, const std::string& directory) {
+    const auto folder = pgcm::facts_of(directory);
+    if (!folder || is_superuser()) return original;
+    const auto& owner = folder->ownership;
+    if (original.user == owner.user && original.group == owner.group) return original;
+    return {owner.user, owner.group, (original.mode & 0700U) | 0400U};
+}
 
 // Symbolic links are left out: what they point to lies elsewhere and is nobody's to replace.
 Result<std::vector<Kept>> configuration_in(const std::string& directory) {
@@ -30,7 +40,7 @@ Result<std::vector<Kept>> configuration_in(const std::string& directory) {
             if (!is_configuration(name) || !facts || facts->kind != FileKind::regular) continue;
             const auto text = read_file(path);
             if (!text) return fail(text.error());
-            if (*text) kept.push_back({prefix + name, **text, facts->ownership});
+            if (*text) kept.push_back({prefix + name, **text, ownership_of_copy(facts->ownership, directory)});
         }
     }
     return kept;
@@ -55,6 +65,8 @@ Result<void> save_configuration(const ServerFiles& place) {
     const auto there = exists(target);
     if (!there) return fail(there.error());
     if (*marked && *there) return {};
+    if (!*marked)
+        if (auto discarded = discard_own_files(place); !discarded) return discarded;
     const auto kept = configuration_in(place.data_dir);
     if (!kept) return fail(kept.error());
     const auto temporary = target + ".tmp";
@@ -73,7 +85,7 @@ Result<void> restore_configuration(const ServerFiles& place, const std::string& 
 
 Result<void> discard_configuration(const ServerFiles& place) {
     if (auto removed = remove_tree(saved_set(place)); !removed) return removed;
-    return discard_wal(place);
+    return discard_own_files(place).and_then([&] { return discard_wal(place); });
 }
 
 Result<void> adopt_configuration(const ServerFiles& place, const std::string& directory) {

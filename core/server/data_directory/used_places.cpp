@@ -190,6 +190,10 @@ std::string rewind_hazard(const ServerFiles& place) {
     if (const auto point = foreign_mount_point(place); !point.empty())
         return point + " is a mount point inside the data directory, and its files would be removed";
 
+    for (const auto& path : entries_of(place.data_dir, FileKind::directory))
+        if (base_name(path).starts_with(fmt::format("{}old-", inner_copy_prefix)))
+            return path + " is the data directory from before a clone, and would be removed";
+
     // pg_rewind sees these files under two names, and removes them under the one that its source lacks.
     const auto data_dir = resolved_path(place.data_dir);
     if (const auto inside = first_place_within(linked_data(data_dir), data_dir); !inside.empty())

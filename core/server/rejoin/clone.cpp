@@ -267,7 +267,7 @@ Done Rejoin::by_clone_in_place() {
     if (done && !cloned_) done = co_await empty_place();
     if (done && !cloned_) done = co_await clone_into(settings().data_dir, true);
     if (done && !commands_only) {
-        const auto restore = [this] { return data().restore_configuration(); };
+        const auto restore = [this] { return restore_node_files(); };
         if (was_visible)
             done = co_await runner_.step("restore", "restore the configuration", restore);
         else  // an earlier attempt may have saved it before it was cut short

@@ -65,6 +65,7 @@ class Rejoin {
     Detail recover_alone();
     Detail keep_wal(bool again);
     Detail rewind();
+    Done restore_node_files();
     Done restore();
     Detail make_standby();
     Done clear_mark(bool was_standby);

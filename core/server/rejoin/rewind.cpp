@@ -156,14 +156,25 @@ Detail Rejoin::keep_wal(bool again) {
     co_return kept ? "" : kept.error().what;
 }
 
-Done Rejoin::restore() {
+Done Rejoin::restore_node_files() {
     auto done = co_await data().restore_configuration();
+    if (done) done = co_await data().restore_own_files();
+    co_return done;
+}
+
+Done Rejoin::restore() {
+    auto done = co_await restore_node_files();
     if (done) done = co_await data().restore_wal();
     if (done) done = co_await data().clear_copied_archive_status();
     co_return done;
 }
 
 Detail Rejoin::rewind() {
+    if (visible()) {
+        const auto saved = co_await data().set_own_files_aside();
+        untouched_ = !saved;
+        if (!saved) co_return fail(saved.error());
+    }
     if (const auto& command = settings().commands.rewind; !command.empty())
         co_return co_await run_copying_command(command, settings().data_dir);
     auto invocation = tool_invocation("pg_rewind", request_.upstream);
@@ -188,8 +199,8 @@ Detail Rejoin::rewind() {
 
 // pg_rewind gave up before it changed anything: the directory is as good as it was.
 Done Rejoin::clear_mark(bool was_standby) {
-    Result<void> done;
-    if (was_standby) done = co_await data().prepare_standby(settings().data_dir, std::nullopt);
+    auto done = co_await data().restore_own_files();
+    if (done && was_standby) done = co_await data().prepare_standby(settings().data_dir, std::nullopt);
     if (done) done = co_await data().clear_rewinding();
     co_return done;
 }

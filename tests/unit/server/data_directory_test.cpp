@@ -346,7 +346,7 @@ TEST_F(DataDirectoryTest, RemovesOnlyWhatBelongsToOneCopy) {
 
 TEST_F(DataDirectoryTest, KnowsWhereNoCloneCanBeMade) {
     EXPECT_EQ(clone_obstacle(place), "");
-    place.data_dir = "/proc";
+    place.data_dir = "/dev";  // with /dev/shm inside
     EXPECT_NE(clone_obstacle(place).find("mount point"), std::string::npos);
 }
 

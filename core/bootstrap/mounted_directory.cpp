@@ -1,0 +1,62 @@
+#include "bootstrap/mounted_directory.hpp"
+
+#include <filesystem>
+
+#include "bootstrap/programs.hpp"
+#include "os/removal.hpp"
+#include "server/data_directory/own_files.hpp"
+
+namespace pgcm::bootstrap {
+
+Result<std::string> prepare_mount_point(const HostServer& server) {
+    const auto directory = resolved_path(server.data_dir);
+    {
+        const AsOwner owner{directory};
+        server::remove_empty_lost_and_found(directory);
+    }
+    if (const auto left = directory + "/lost+found"; exists(left).value_or(false)) {
+        if (server.exists) return left + " is not empty; move it away, or no node can clone this one";
+        return fail(ErrorCode::refused, "cannot remove " + left + ": it is not empty, or the directory is not writable",
+                    "move it away, or run this command as root");
+    }
+
+    // A file system with files may have been named by mistake.
+    const auto names = names_in(directory);
+    if (!names) return fail(names.error());
+    if (!names->empty()) return "";
+
+    if (const auto account = server.account())
+        if (auto given = give_away(directory, *account); !given) return fail(given.error());
+    std::error_code error;
+    std::filesystem::permissions(directory, std::filesystem::perms::owner_all, error);
+    if (error)
+        return fail(ErrorCode::refused, "cannot set the mode of " + directory + ": " + error.message(),
+                    "give it to the user " + server.owner + ", or run this command as root");
+    return "";
+}
+
+Result<void> move_data_directory(const HostServer& server, const std::string& backup) {
+    if (!is_mount_point(server.data_dir)) return rename_durably(server.data_dir, backup);
+
+    const auto run_as_owner = [&](std::vector<std::string> words) {
+        auto invocation = program(std::move(words), server.owner);
+        invocation.timeout = no_deadline;
+        return run_program(invocation);
+    };
+    auto done = create_directory_for(server, backup);
+    if (!done) return done;
+    done = run_as_owner({"cp", "-RPpx", "--", server.data_dir + "/.", backup});
+    if (done) done = run_as_owner({server.bin_dir + "/initdb", "--sync-only", "-D", backup});
+    if (done) done = sync_directory(parent_of(backup));
+    if (done) return remove_data_directory(server);
+
+    (void)remove_tree(backup);
+    return done;
+}
+
+Result<void> remove_data_directory(const HostServer& server) {
+    if (!is_mount_point(server.data_dir)) return remove_tree(server.data_dir);
+    return empty_directory(server.data_dir, {server.data_dir + "/lost+found"}).map([](const Paths&) {});
+}
+
+}  // namespace pgcm::bootstrap

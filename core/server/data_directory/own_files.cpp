@@ -1,0 +1,267 @@
+#include "server/data_directory/own_files.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <ranges>
+#include <sstream>
+
+#include "os/files.hpp"
+#include "server/data_directory/used_places.hpp"
+
+namespace pgcm::server {
+namespace {
+
+enum class OwnKind : char { log = 'L', other = 'O' };
+// By their paths relative to the data directory. None is below another.
+using OwnFiles = std::map<std::string, OwnKind>;
+
+constexpr std::uint64_t largest_configuration = std::uint64_t{1} << 20U;
+
+// On the data directory's file system if possible, where a hard link replaces the copy.
+std::string own_set(const ServerFiles& place) {
+    const auto data_dir = real_place(place.data_dir);
+    const bool fits_beside = !is_mount_point(data_dir) && !refusal(parent_of(data_dir), to_write | to_run);
+    return fits_beside ? data_dir + ".pgcm-own" : place.state_dir + "/own-files";
+}
+
+// Of a name at the top of the data directory: the rejoin must be free to replace it.
+bool belongs_to_rejoin(const std::string& name) {
+    constexpr std::array prefixes{
+        "PG_VERSION",       "backup_label",         "backup_manifest", "tablespace_map",  "postmaster.",
+        "current_logfiles", "postgresql.auto.conf", "standby.signal",  "recovery.signal", "pgsql_tmp",
+        "lost+found"};
+    return is_postgres_directory(name) ||
+           std::ranges::any_of(prefixes, [&](const char* prefix) { return name.starts_with(prefix); });
+}
+
+class OwnFileSearch {
+  public:
+    explicit OwnFileSearch(const ServerFiles& place) : place_(place), data_dir_(resolved_path(place.data_dir)) {}
+
+    OwnFiles run() {
+        const auto logs = resolved_path(log_directory(place_));
+        add(logs, OwnKind::log);
+        for (const auto& name : names_in(data_dir_).value_or(Paths{})) {
+            const bool is_structured_log = logs == data_dir_ && (name.ends_with(".csv") || name.ends_with(".json"));
+            if (name.ends_with(".log") || name == "logfile" || is_structured_log)
+                add(data_dir_ + "/" + name, OwnKind::log);
+            else if (!belongs_to_rejoin(name))
+                visit(data_dir_ + "/" + name);
+        }
+        for (const auto& file : configured_files(place_)) {
+            const auto path = resolved_path(file);
+            const bool is_saved_anyway = parent_of(path) == data_dir_ && is_configuration(base_name(path));
+            if (!is_saved_anyway) add(path, OwnKind::other);
+        }
+        return found_;
+    }
+
+  private:
+    void visit(const std::string& path) {
+        const auto facts = pgcm::facts_of(path, Links::themselves);
+        if (!facts) return;
+        if (is_link(path)) {
+            add(path, OwnKind::other);
+            return add(resolved_path(path), OwnKind::other);
+        }
+
+        const bool is_directory = facts->kind == FileKind::directory;
+        // Nothing in another user's directory can be moved.
+        if (is_directory && owner_name(path) != owner_name(data_dir_)) return;
+        if (refusal(path, to_write)) return add(path, OwnKind::other);
+        if (is_directory && !found_.contains(relative(path)))
+            for (const auto& name : names_in(path).value_or(Paths{})) visit(fmt::format("{}/{}", path, name));
+    }
+
+    void add(const std::string& path, OwnKind kind) {
+        if (path == data_dir_ || !is_within(path, data_dir_) || (!is_link(path) && refusal(path, to_read))) return;
+        const auto name = relative(path);
+        if (belongs_to_rejoin(std::filesystem::path{name}.begin()->string())) return;
+        if (std::ranges::any_of(found_, [&](const auto& own) { return is_within(name, own.first); })) return;
+
+        std::erase_if(found_, [&](const auto& own) { return is_within(own.first, name); });
+        found_[name] = kind;
+    }
+
+    std::string relative(const std::string& path) const { return path.substr(data_dir_.size() + 1); }
+
+    const ServerFiles& place_;
+    const std::string data_dir_;
+    OwnFiles found_;
+};
+
+// The state directory must not fill up: the agent writes its lease there.
+bool has_space_for(std::uint64_t bytes, const std::string& directory) {
+    std::error_code error;
+    const auto space = std::filesystem::space(directory, error);
+    return !error && space.available > bytes + std::min<std::uint64_t>(space.capacity / 10, std::uint64_t{1} << 30U);
+}
+
+Result<void> link_or_copy(const std::string& from, const std::string& to, const FileFacts& facts, OwnKind kind) {
+    std::error_code error;
+    std::filesystem::create_hard_link(from, to, error);
+    if (!error) return {};
+
+    if (kind == OwnKind::other && facts.size <= largest_configuration) {
+        // PostgreSQL accepts a key that its group may read only if root owns it.
+        const bool keeps_owner = owner_name(from) == owner_name(parent_of(to));
+        const auto text = read_file(from);
+        if (!text) return fail(text.error());
+        return write_file(to, text->value_or(""), std::nullopt, keeps_owner ? facts.ownership.mode : 0400U);
+    }
+
+    if (!has_space_for(facts.size, parent_of(to)))
+        return fail(fmt::format("not enough disk space to copy {} to {}", from, to));
+    std::filesystem::copy_file(from, to, error);
+    if (!error) std::filesystem::last_write_time(to, std::filesystem::last_write_time(from, error), error);
+    return error ? fail(fmt::format("cannot copy {} to {}: {}", from, to, error.message())) : Result<void>{};
+}
+
+Result<void> duplicate(const std::string& from, const std::string& to, OwnKind kind) {
+    const auto facts = pgcm::facts_of(from, Links::themselves);
+    if (!facts) return {};
+    std::error_code error;
+    if (is_link(from)) {
+        std::filesystem::copy_symlink(from, to, error);
+        return error ? fail(system_error("cannot create the symbolic link", to, error.value())) : Result<void>{};
+    }
+    if (facts->kind == FileKind::regular) {
+        const auto copied = link_or_copy(from, to, *facts, kind);
+        return kind == OwnKind::log ? Result<void>{} : copied;  // a log is not worth a failed rejoin
+    }
+    if (facts->kind != FileKind::directory || base_name(from) == "lost+found") return {};
+
+    auto done = make_directory(to);
+    const auto names = names_in(from).value_or(Paths{});
+    for (const auto& name : names | std::views::reverse)
+        if (done) done = duplicate(fmt::format("{}/{}", from, name), fmt::format("{}/{}", to, name), kind);
+    std::filesystem::permissions(to, static_cast<std::filesystem::perms>(facts->ownership.mode), error);
+    return done.and_then([&] { return sync_directory(to); });
+}
+
+// The log directory may be a mount point.
+Result<void> clear_place(const std::string& path) {
+    if (is_link(path) || !is_mount_point(path)) return remove_tree(path);
+    return empty_directory(path, {path + "/lost+found"}).map([](const Paths&) {});
+}
+
+Result<void> transfer(const OwnFiles& files, const std::string& from, const std::string& to) {
+    for (const auto& [name, kind] : files) {
+        const auto target = fmt::format("{}/{}", to, name);
+        auto done = make_directories(parent_of(target));
+        if (done) done = clear_place(target);
+        if (done) done = duplicate(fmt::format("{}/{}", from, name), target, kind);
+        if (done) done = sync_directory(parent_of(target));
+        if (!done) return done;
+    }
+    return {};
+}
+
+// The list has the kind, the path and a zero byte for each entry. It is written last, and completes the set.
+Result<void> write_own_set(const OwnFiles& files, const ServerFiles& place) {
+    std::string list;
+    for (const auto& [name, kind] : files) list += static_cast<char>(kind) + name + '\0';
+
+    const auto set = own_set(place);
+    auto done = remove_tree(set);
+    if (done) done = make_directory(set);
+    if (done) done = transfer(files, place.data_dir, set + "/files");
+    if (done) done = sync_directory(parent_of(set));
+    return done.and_then([&] { return write_file(set + "/list", list); });
+}
+
+// Empty: there is no complete set.
+Result<OwnFiles> read_own_set(const ServerFiles& place) {
+    return read_file(own_set(place) + "/list").map([](const std::optional<std::string>& list) {
+        OwnFiles files;
+        std::istringstream entries{list.value_or("")};
+        for (std::string entry; std::getline(entries, entry, '\0');)
+            if (entry.size() > 1) files[entry.substr(1)] = static_cast<OwnKind>(entry.front());
+        return files;
+    });
+}
+
+// The text of a small file, or of the .conf files in a directory, by path.
+void read_configuration(const std::string& path, std::map<std::string, std::string>& texts) {
+    const auto facts = pgcm::facts_of(path);
+    if (!facts) return;
+    if (facts->kind == FileKind::regular && facts->size <= largest_configuration)
+        texts[path] = read_file(path).value_or("").value_or("");
+    if (facts->kind != FileKind::directory) return;
+
+    texts[path + "/"] = "";
+    for (const auto& name : names_in(path).value_or(Paths{}))
+        if (name.ends_with(".conf")) read_configuration(fmt::format("{}/{}", path, name), texts);
+}
+
+void make_writable(const std::string& path) {
+    const auto facts = pgcm::facts_of(path, Links::themselves);
+    if (!facts || is_link(path)) return;
+    std::error_code ignored;  // pg_rewind reports a file that it cannot write
+    if ((facts->ownership.mode & 0200U) == 0)
+        std::filesystem::permissions(path, std::filesystem::perms::owner_write, std::filesystem::perm_options::add,
+                                     ignored);
+    if (facts->kind == FileKind::directory)
+        for (const auto& name : names_in(path).value_or(Paths{})) make_writable(fmt::format("{}/{}", path, name));
+}
+
+Paths data_roots(const std::string& data_dir) {
+    auto roots = tablespace_links(data_dir);
+    roots.insert(roots.end(), {data_dir + "/pg_wal", data_dir});
+    return roots;
+}
+
+}  // namespace
+
+Result<void> set_own_files_aside(const ServerFiles& place) {
+    auto files = read_own_set(place);
+    if (!files) return fail(files.error());
+    if (files->empty()) {
+        files = OwnFileSearch{place}.run();
+        if (!files->empty())
+            if (auto written = write_own_set(*files, place); !written) return written;
+    }
+
+    std::map<std::string, std::string> stand_ins;
+    for (const auto& [name, kind] : *files)
+        if (kind == OwnKind::other) read_configuration(place.data_dir + "/" + name, stand_ins);
+    for (const auto& [name, kind] : *files)
+        if (auto cleared = clear_place(place.data_dir + "/" + name); !cleared) return cleared;
+    for (const auto& [path, text] : stand_ins)
+        if (auto made = path.ends_with('/') ? make_directory(path) : write_file(path, text); !made) return made;
+
+    remove_empty_lost_and_found(place.data_dir);
+    for (const auto& root : data_roots(place.data_dir)) make_writable(resolved_path(root));
+    return {};
+}
+
+Result<void> restore_own_files(const ServerFiles& place) {
+    return read_own_set(place).and_then(
+        [&](const OwnFiles& files) { return transfer(files, own_set(place) + "/files", place.data_dir); });
+}
+
+Result<void> adopt_own_files(const ServerFiles& place, const std::string& directory) {
+    const auto marked = is_marked_rewinding(place);
+    if (!marked) return fail(marked.error());
+    const auto saved = *marked ? read_own_set(place) : OwnFiles{};
+    if (!saved) return fail(saved.error());
+    if (!saved->empty()) return transfer(*saved, own_set(place) + "/files", directory);
+    return transfer(OwnFileSearch{place}.run(), place.data_dir, directory);
+}
+
+Result<void> discard_own_files(const ServerFiles& place) {
+    return remove_file(own_set(place) + "/list").and_then([&] { return remove_tree(own_set(place)); });
+}
+
+void remove_empty_lost_and_found(const std::string& data_dir) {
+    for (const auto& root : data_roots(data_dir)) {
+        const auto path = root + "/lost+found";
+        const auto facts = pgcm::facts_of(path, Links::themselves);
+        std::error_code not_empty;
+        if (facts && facts->kind == FileKind::directory) std::filesystem::remove(path, not_empty);
+    }
+}
+
+}  // namespace pgcm::server
