@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """A rejoin keeps the logs, read-only files and links of its node, and works on a mount point. Root."""
+import json
 import os
 import stat
 
@@ -176,11 +177,15 @@ class MountPoint(WithLogs):
             run("mv", node.dir / "copy", inner("ready")).expect(0)
             clone = (inner("ready") / "base").stat().st_ino
             interrupt()
-            self.cluster.pgcm(node, "demote", "--yes", seconds=120).expect(0)
+            self.cluster.file(node.state / "operation.json", json.dumps({
+                "schema": "pgcm.operation/1", "operation": "rejoin", "to": first.name, "step": "swap",
+                "method": "basebackup", "started": "2026-01-01T00:00:00.000Z", "attempts": 1, "why": "a test"}))
+            self.cluster.start_agents(node)
+            self.cluster.healthy(120)
+            until("the rejoin ends", lambda: node.operation() is None)
             self.assertEqual((node.data / "base").stat().st_ino, clone)
             self.assert_table_is_whole(node)
             self.assert_no_copies(node)
-            self.cluster.start_agents(node)
 
     def test_recovered_files_are_not_removed(self):
         node = self.mounted_node()
