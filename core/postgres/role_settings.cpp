@@ -145,7 +145,11 @@ std::optional<PlannedSummary> parse_planned(std::string_view text) try {
 std::string keep_setting(std::string_view setting, std::string_view text) {
     const auto change = text.empty() ? fmt::format("RESET {}", setting)
                                      : fmt::format("SET {} = {}", setting, Session::quote_literal(text));
-    return fmt::format("SET synchronous_commit = local; ALTER ROLE CURRENT_USER {}; NOTIFY {}", change, channel);
+    return fmt::format("SET synchronous_commit = local; ALTER ROLE CURRENT_USER {}", change);
+}
+
+std::string notify_sql() {
+    return fmt::format("SET LOCAL synchronous_commit = local; SET LOCAL lock_timeout = '20ms'; NOTIFY {}", channel);
 }
 
 std::string listen_sql() {

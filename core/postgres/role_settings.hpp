@@ -32,9 +32,12 @@ std::optional<Error> parse_declined(std::string_view text);
 std::optional<PlannedSummary> parse_planned(std::string_view text);
 
 // For a session of pgcm's role, on the primary. An empty text removes the setting. The statement waits for no standby,
-// which may not be there, and wakes the agents that listen; what these then believe is the setting.
+// which may not be there.
 std::string keep_setting(std::string_view setting, std::string_view text);
-// Says LISTEN to that.
+// Wakes the agents that listen, so that they read the settings before their next probe is due. Send it as a query of
+// its own and ignore its failure: all NOTIFYs of a server share one lock, which an application's commit holds for as
+// long as it waits for a standby.
+std::string notify_sql();
 std::string listen_sql();
 // One row, one column: the setting's text; no row where it is not set.
 std::string read_setting(std::string_view setting);

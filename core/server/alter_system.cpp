@@ -119,6 +119,9 @@ asio::awaitable<Result<void>> keep_role_setting(ServerConnection& primary, std::
         co_return fail(to_error(done.error(), fmt::format("cannot set {} on {}", setting, primary.called()),
                                 primary.version(),
                                 fmt::format("15 and later: GRANT SET ON PARAMETER \"{}\" TO pgcm", setting)));
+
+    sql = postgres::notify_sql();
+    (void)co_await primary.ask(std::move(sql));
     co_return Result<void>{};
 }
 

@@ -9,8 +9,9 @@ SECONDS = 180  # longer than any shutdown
 
 
 class WaitingCommit(threading.Thread):
-    def __init__(self, node):
+    def __init__(self, node, statement="SELECT lo_create(0)"):
         super().__init__(daemon=True)
+        self.statement = statement
         self.session, self.result = Session(node.superuser), "still waiting"
         pid = self.session.connection.get_backend_pid()
         self.start()
@@ -20,7 +21,7 @@ class WaitingCommit(threading.Thread):
     def run(self):
         with self.session:
             try:
-                self.session.run("SELECT lo_create(0)", SECONDS)
+                self.session.run(self.statement, SECONDS)
                 self.result = "acknowledged"
             except psycopg2.Error as error:
                 # The server may close the connection directly after it has reported success.

@@ -23,6 +23,7 @@ Result<void> write_operation(BlockingCluster& cluster, const NodeName& primary, 
         cluster.sleep(50ms);
         written = cluster.query(primary, sql);
     }
+    if (written) (void)cluster.query(primary, postgres::notify_sql());
     return written.map([](const postgres::Table&) {});
 }
 

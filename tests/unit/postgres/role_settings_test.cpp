@@ -66,7 +66,7 @@ TEST(RoleSettings, the_texts_are_plain_ascii) {
 
 TEST(RoleSettings, the_statements_quote) {
     EXPECT_EQ(keep_setting(pause_setting, "it's"),
-              "SET synchronous_commit = local; ALTER ROLE CURRENT_USER SET pgcm.pause = 'it''s'; NOTIFY pgcm");
+              "SET synchronous_commit = local; ALTER ROLE CURRENT_USER SET pgcm.pause = 'it''s'");
 }
 
 }  // namespace
