@@ -1,5 +1,5 @@
 #pragma once
-// A server's answer as JSON: what is null, or not there, is empty. Private to the monitor's *_query.cpp.
+// A server's answer as JSON: what is null, or not there, is empty. Private to the monitor.
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -8,6 +8,15 @@
 namespace pgcm::monitor {
 
 using nlohmann::json;
+
+// Settings and pg_hba.conf may name a role or a database in any encoding, and the server passes such bytes on
+// unchecked. They become U+FFFD.
+inline json parse_answer(std::string_view text) {
+    if (auto parsed = json::parse(text, nullptr, false); !parsed.is_discarded()) return parsed;
+
+    const auto quoted = json(std::string{text}).dump(-1, ' ', false, json::error_handler_t::replace);
+    return json::parse(json::parse(quoted).get<std::string>());
+}
 
 template <class T>
 std::optional<T> get(const json& row, const char* key) {

@@ -5,6 +5,7 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
+#include "monitor/answer_row.hpp"
 #include "monitor/observer.hpp"
 #include "server/server_connection.hpp"
 
@@ -87,7 +88,7 @@ HbaRule to_rule(const json& row) {
 
 Result<FileEntries> read_file_entries(std::string_view text) try {
     FileEntries entries;
-    for (const auto& row : json::parse(text))
+    for (const auto& row : parse_answer(text))
         entries.emplace(row.at("name").get<std::string>(),
                         FileEntry{row.at("setting").get<std::string>(), row.at("sourcefile").get<std::string>()});
     return entries;
@@ -200,7 +201,7 @@ std::string audit_sql(int server_version, bool witness) {
 }
 
 Result<void> read_audit(std::string_view text, ServerAudit& audit) try {
-    const auto row = json::parse(text);
+    const auto row = parse_answer(text);
     audit.database = row.at("database").get<std::string>();
     audit.role = row.at("role").get<std::string>();
     audit.connect_public = row.at("connect_public").get<bool>();
@@ -236,14 +237,14 @@ std::string file_errors_sql() {
 }
 
 Result<std::vector<std::string>> read_file_errors(std::string_view text) try {
-    return texts(json::parse(text));
+    return texts(parse_answer(text));
 } catch (const std::exception& error) {
     return fail(std::string("could not parse pg_file_settings: ") + error.what());
 }
 
 Result<std::vector<HbaRule>> read_hba(std::string_view text) try {
     std::vector<HbaRule> rules;
-    for (const auto& row : json::parse(text)) rules.push_back(to_rule(row));
+    for (const auto& row : parse_answer(text)) rules.push_back(to_rule(row));
     return rules;
 } catch (const std::exception& error) {
     return fail(std::string("could not parse pg_hba_file_rules: ") + error.what());

@@ -9,6 +9,7 @@
 
 #include "monitor/answer_row.hpp"
 #include "postgres/conninfo.hpp"
+#include "postgres/foreign_text.hpp"
 #include "postgres/role_settings.hpp"
 #include "postgres/session_setup.hpp"
 
@@ -45,12 +46,13 @@ constexpr std::string_view node_settings = R"(,
 // what belongs together is put together here. The rows are [pid, role, application_name, client_addr, remark], and of
 // who holds one of our locks also [..., silent_ms, name of the role]. Of an agent whose host was cut off, the server
 // may still have an older session: the last one tells.
+// Only the queries of our own role are read: anybody may take our application_name, and write in another encoding.
 constexpr std::string_view sessions = R"(json_agg(json_build_array(pid, usesysid, application_name, client_addr,
-    CASE WHEN starts_with(application_name, 'pgcm-agent/') AND starts_with(query, '/* ')
+    CASE WHEN usesysid = r.oid AND starts_with(application_name, 'pgcm-agent/') AND starts_with(query, '/* ')
       THEN left(query, strpos(query, ' */')) END{}) ORDER BY query_start NULLS FIRST))";
 constexpr std::string_view of_holders = R"(,
     CASE WHEN pid = ANY (l.pids) THEN (extract(epoch FROM clock_timestamp() - state_change) * 1000)::int8 END,
-    CASE WHEN pid = ANY (l.pids) THEN pg_get_userbyid(usesysid) END)";
+    CASE WHEN pid = ANY (l.pids) THEN {} END)";
 
 constexpr std::string_view server_figures = R"(,
       max(wait_event) FILTER (WHERE backend_type = 'startup') AS startup_waits,
@@ -215,6 +217,7 @@ void read_common(const json& row, const ServerSettings& settings, WallTime wall,
 // `sessions` are those of agents and of walsenders and of who holds a lock.
 std::string statement(std::string_view columns, std::string_view figures, std::string_view sources,
                       std::string_view wanted, const std::optional<LeaseLock>& lock) {
+    const auto holders = fmt::format(fmt::runtime(of_holders), postgres::as_ascii_sql("pg_get_userbyid(usesysid)"));
     std::string from{sources}, which{wanted};
     if (lock) {
         const auto& keys = lock->keys;
@@ -229,9 +232,10 @@ std::string statement(std::string_view columns, std::string_view figures, std::s
     return fmt::format(
         R"(SELECT pg_conf_load_time()::text, row_to_json(v) FROM (SELECT pg_is_in_recovery() AS in_recovery,
   extract(epoch FROM clock_timestamp())::float8 AS now,{}{}
-  FROM {}LATERAL (SELECT {} FILTER (WHERE {}) AS sessions{}
+  FROM (SELECT quote_ident(current_user)::regrole::oid AS oid OFFSET 0) r,
+  {}LATERAL (SELECT {} FILTER (WHERE {}) AS sessions{}
     FROM pg_stat_get_activity(NULL)) a) v)",
-        lock ? " l.locks," : "", columns, from, fmt::format(fmt::runtime(sessions), lock ? of_holders : ""), which,
+        lock ? " l.locks," : "", columns, from, fmt::format(fmt::runtime(sessions), lock ? holders : ""), which,
         figures);
 }
 
@@ -248,7 +252,7 @@ std::string settings_sql(bool witness) {
 
 std::string status_sql(const std::optional<LeaseLock>& lock, milliseconds agent_expiry) {
     const auto wanted = fmt::format(
-        R"(pid = ANY (w.pids) OR starts_with(application_name, 'pgcm-')
+        R"(pid = ANY (w.pids) OR usesysid = r.oid AND starts_with(application_name, 'pgcm-')
     AND (starts_with(application_name, 'pgcm-agent/') AND state_change < now() - interval '{} ms') IS NOT TRUE)",
         agent_expiry.count());
     return statement(status_columns, server_figures, walsenders, wanted, lock);
@@ -280,7 +284,7 @@ std::string inventory_sql(int server_version) {
 }
 
 Result<ServerSettings> read_settings(std::string_view text) try {
-    const auto row = json::parse(text);
+    const auto row = parse_answer(text);
     ServerSettings settings;
     auto& seen = settings.seen;
     settings.loaded = row.at("loaded");
@@ -314,7 +318,7 @@ Result<ServerSettings> read_settings(std::string_view text) try {
 
 Result<void> read_status(std::string_view text, const ServerSettings& settings, WallTime wall, Observation& node,
                          const std::optional<LeaseLock>& lock) try {
-    const auto row = json::parse(text);
+    const auto row = parse_answer(text);
     read_common(row, settings, wall, node, lock);
     node.timeline = timeline_of_wal_file(get<std::string>(row, "wal_file").value_or(""));
     node.written = get_lsn(row, "written");
@@ -355,14 +359,14 @@ Result<void> read_status(std::string_view text, const ServerSettings& settings, 
 
 Result<void> read_witness(std::string_view text, const ServerSettings& settings, WallTime wall, Observation& witness,
                           const std::optional<LeaseLock>& lock) try {
-    read_common(json::parse(text), settings, wall, witness, lock);
+    read_common(parse_answer(text), settings, wall, witness, lock);
     return {};
 } catch (const std::exception& error) {
     return fail(std::string("could not parse the status of the witness: ") + error.what());
 }
 
 Result<Inventory> read_inventory(std::string_view text, BootTime now) try {
-    const auto row = json::parse(text);
+    const auto row = parse_answer(text);
     Inventory inventory;
     inventory.taken_at = now;
     inventory.database_bytes = get<std::uint64_t>(row, "database_bytes");

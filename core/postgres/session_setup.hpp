@@ -25,6 +25,9 @@ inline constexpr std::string_view session_setup =
     "SET standard_conforming_strings = on; SET array_nulls = on; SET transform_null_equals = off;"
     "SET quote_all_identifiers = off; SET bytea_output = hex; SET extra_float_digits = 1;"
     "SET DateStyle = 'ISO, MDY'; SET IntervalStyle = postgres; SET TimeZone = 'GMT';"
+    // A SQL_ASCII database converts nothing, but would fail a statement that returns a name in another encoding.
+    "SELECT pg_catalog.set_config('client_encoding', 'SQL_ASCII', false)"
+    " WHERE pg_catalog.current_setting('server_encoding') = 'SQL_ASCII';"
     // The server ends the sessions of a dead host and releases their locks (FACTS.md 12).
     "SET tcp_keepalives_idle = 10; SET tcp_keepalives_interval = 5;"
     "SELECT pg_catalog.pg_backend_pid()";

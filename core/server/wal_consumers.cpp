@@ -7,6 +7,7 @@
 
 #include "os/clock.hpp"
 #include "os/process_activity.hpp"
+#include "postgres/foreign_text.hpp"
 #include "server/stall_timer.hpp"
 
 namespace pgcm::server {
@@ -18,12 +19,12 @@ asio::awaitable<Result<WalConsumers>> other_wal_consumers(ServerConnection& prim
     std::string sql = fmt::format(
         "SELECT pid, slot_type = 'logical', write_lsn, application_name = {} OR slot_name = {},"
         " format('\"%s\" (%s)', application_name,"
-        " concat_ws(', ', 'slot ' || slot_name, 'user ' || usename, 'host ' || host(client_addr))),"
+        " concat_ws(', ', 'slot ' || slot_name, 'user ' || {}, 'host ' || host(client_addr))),"
         " (SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer')"
         " FROM pg_stat_replication LEFT JOIN pg_replication_slots ON active_pid = pid"
         " WHERE state <> 'startup' OR active",
         postgres::Session::quote_literal(application_name(target_name)),
-        postgres::Session::quote_literal(slot->single().value_or("")));
+        postgres::Session::quote_literal(slot->single().value_or("")), postgres::as_ascii_sql("usename"));
     const auto senders = co_await primary.get("list the WAL senders of", std::move(sql));
     if (!senders) co_return fail(senders.error());
 
