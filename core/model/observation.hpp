@@ -52,6 +52,8 @@ struct Slot {
     std::optional<Lsn> restart_lsn;
     std::optional<std::uint64_t> retained_bytes;  // WAL kept because of it
     std::optional<std::string> wal_status;        // 13 and later: "reserved", "extended", "unreserved", "lost"
+    bool temporary = false;
+    bool holds_xmin = false;  // from hot_standby_feedback; it stays when the consumer has left
     bool operator==(const Slot&) const = default;
 };
 
@@ -154,6 +156,9 @@ struct Observation {
     std::optional<std::vector<HbaDigest>> hba_rules;
     std::vector<std::string> idle_slots;    // standby: physical slots without a consumer
     std::optional<PlannedSummary> planned;  // as its catalog has it
+    // As of this probe, unlike the inventory's, and without retained_bytes. Active means that a walsender uses it.
+    std::vector<Slot> slots;
+    int max_replication_slots = 0;
 
     bool operator==(const Observation&) const = default;
 };

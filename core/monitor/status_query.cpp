@@ -35,6 +35,7 @@ constexpr std::string_view node_settings = R"(,
     'max_wal_senders', current_setting('max_wal_senders')::int,
     'max_prepared_transactions', current_setting('max_prepared_transactions')::int,
     'max_locks_per_transaction', current_setting('max_locks_per_transaction')::int) AS replay_settings,
+  current_setting('max_replication_slots')::int AS max_replication_slots,
   pg_has_role('pg_read_all_stats', 'USAGE') AS reads_stats,
   has_function_privilege('pg_hba_file_rules()', 'EXECUTE') AS reads_hba,
   NOT current_setting('track_activities')::bool
@@ -80,8 +81,8 @@ constexpr std::string_view status_columns = R"(
   (SELECT json_agg(json_build_array(slot_name, (to_jsonb(s) ->> 'synced')::bool,
       NOT s.temporary AND to_jsonb(s) ->> 'invalidation_reason' IS NULL)) FROM pg_get_replication_slots() s
     WHERE slot_type = 'logical' AND (to_jsonb(s) ->> 'failover')::bool) AS failover_slots,
-  (SELECT json_agg(slot_name) FROM pg_get_replication_slots()
-    WHERE pg_is_in_recovery() AND slot_type = 'physical' AND NOT active) AS idle_slots,
+  (SELECT json_agg(json_build_array(slot_name, slot_type = 'physical', active_pid = ANY (w.pids), restart_lsn,
+      to_jsonb(s) ->> 'wal_status', s.temporary, s.xmin IS NOT NULL)) FROM pg_get_replication_slots() s) AS slots,
   CASE WHEN NOT pg_is_in_recovery() THEN pg_walfile_name(pg_current_wal_lsn()) END AS wal_file,
   CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() END AS written,
   (SELECT setconfig FROM pg_db_role_setting WHERE setdatabase = 0 AND setrole = quote_ident(current_user)::regrole)
@@ -158,6 +159,23 @@ void read_replication(const json& row, const ServerSettings& settings, Observati
         if (const auto* session = find_session(row, sender.at(0)))
             node.replicas->push_back(to_replica(sender, *session));
     if (!settings.reads_stats && !node.replicas->empty()) node.missing.push_back({"replicas", "pg_monitor"});
+}
+
+void read_slots(const json& row, const ServerSettings& settings, Observation& node) {
+    node.max_replication_slots = settings.seen.max_replication_slots;
+    node.slots.clear();
+    node.idle_slots.clear();
+    for (const auto& cells : rows(row, "slots")) {
+        auto& slot = node.slots.emplace_back();
+        slot.name = cells.at(0).get<std::string>();
+        slot.physical = cells.at(1).get<bool>();
+        slot.active = cell<bool>(cells, 2).value_or(false);
+        slot.restart_lsn = parse_lsn(cell<std::string>(cells, 3).value_or(""));
+        slot.wal_status = cell<std::string>(cells, 4);
+        slot.temporary = cells.at(5).get<bool>();
+        slot.holds_xmin = cells.at(6).get<bool>();
+        if (node.role == Role::standby && slot.physical && !slot.active) node.idle_slots.push_back(slot.name);
+    }
 }
 
 // After a start the startup process replays all WAL of its own disk before it asks for more; only then it has a
@@ -305,6 +323,7 @@ Result<ServerSettings> read_settings(std::string_view text) try {
     seen.replay_delay = get_ms(row, "replay_delay_ms");
     seen.syncs_slots = get<bool>(row, "syncs_slots");
     seen.synchronized_standby_slots = get<std::string>(row, "synchronized_standby_slots");
+    seen.max_replication_slots = get<int>(row, "max_replication_slots").value_or(0);
     seen.replay_settings =
         get<std::map<std::string, int>>(row, "replay_settings").value_or(std::map<std::string, int>{});
     if (const auto conninfo = get<std::string>(row, "primary_conninfo"))
@@ -340,7 +359,7 @@ Result<void> read_status(std::string_view text, const ServerSettings& settings, 
     for (const auto& slot : rows(row, "failover_slots"))
         node.failover_slots.push_back(
             {slot.at(0).get<std::string>(), cell<bool>(slot, 1).value_or(false), cell<bool>(slot, 2).value_or(false)});
-    node.idle_slots = get<std::vector<std::string>>(row, "idle_slots").value_or(std::vector<std::string>{});
+    read_slots(row, settings, node);
     node.hides_agent_status = settings.seen.hides_agent_status;
     node.replay_settings = settings.seen.replay_settings;
     // What a new client would be told; our own role may have connections in reserve.

@@ -1,6 +1,7 @@
 // Whether standbys can stream from every node, and find their slots there.
 #include <algorithm>
 
+#include "model/slot_copies.hpp"
 #include "preflight/hba.hpp"
 #include "preflight/preflight_context.hpp"
 
@@ -128,6 +129,7 @@ bool ours(const PreflightContext& context, const std::string& slot) {
 
 void check_each_slot(PreflightContext& context, const Observation& node) {
     for (const auto& slot : node.inventory->slots.value_or(std::vector<Slot>{})) {
+        if (is_current_slot_copy(slot, node, context.view, context.policy, context.limits.retained_bytes)) continue;
         if (slot.wal_status == "lost")
             context.raise(slot_lost, warning, node.node, {{"slot", slot.name}, {"ours", ours(context, slot.name)}});
         else if (const bool much = !slot.active && slot.retained_bytes.value_or(0) > context.limits.retained_bytes;
@@ -137,14 +139,27 @@ void check_each_slot(PreflightContext& context, const Observation& node) {
     }
 }
 
+// The primary's physical slots for consumers outside the cluster of which this node has no copy yet.
+std::int64_t missing_slot_copies(const PreflightContext& context, const Observation& node) {
+    const auto serving = primaries(context.view, cluster_system(context.view));
+    if (serving.size() != 1 || context.policy.find(node.node)->nofailover) return 0;
+    return std::ranges::count_if(serving.front()->slots, [&](const Slot& slot) {
+        const bool is_copied = slot.physical && !slot.temporary && slot.wal_status != "lost";
+        return is_copied && !ours(context, slot.name) && std::ranges::count(node.slots, slot.name, &Slot::name) == 0;
+    });
+}
+
 void count_slots(PreflightContext& context, const Observation& node, const ServerAudit& server) {
     const auto most = number(server, "max_replication_slots");
     const auto& slots = node.inventory->slots;
     if (!most || !slots) return;
     const auto others =
         std::count_if(slots->begin(), slots->end(), [&](const Slot& slot) { return !ours(context, slot.name); });
-    const auto wanted = std::int64_t{others} + context.standbys();
-    if (*most < wanted) context.raise(slots_few, critical, node.node, {{"value", *most}, {"wanted", wanted}});
+    const auto needed = std::int64_t{others} + context.standbys();
+    const auto wanted = needed + missing_slot_copies(context, node);
+    if (*most < wanted)
+        context.raise(slots_few, *most < needed ? critical : warning, node.node,
+                      {{"value", *most}, {"wanted", wanted}});
 }
 
 }  // namespace

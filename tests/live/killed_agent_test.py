@@ -107,7 +107,7 @@ class KilledAgent(Scenario):
         self.assertEqual(list(old.dir.glob("data.pgcm-*")), [])
 
     def test_rewind_step_by_step(self):
-        self.each_step(["save", "restore", "prove_streaming", "drop_slots"])
+        self.each_step(["save", "restore", "prove_streaming", "drop_old"])
 
     def test_before_pg_rewind(self):
         self.kill_while_held("pg_rewind", "before")

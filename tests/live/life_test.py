@@ -60,7 +60,7 @@ class Life(Hosts):
         p1, p2, p3 = self.cluster
         self.agent(p1, "alter p3 follows=p2 reads=false")
         self.follows("p2")
-        until("what it does not use is dropped", lambda: (self.slots(p1), self.slots(p2)) == ("pgcm_p2", "pgcm_p3"))
+        until("what it does not use is dropped", lambda: (self.slots(p1), self.slots(p2)) == ("pgcm_p2", "pgcm_p1 pgcm_p3"))
         self.assertIn("p3 is configured", self.agent(p1, "switchover --to p3 --yes", 5).err)
         self.assertEqual(self.status(p1)["majority"]["voters"], 3, "it goes on voting")
         self.sh(p3, "curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:9889/replica | grep -x 503")

@@ -85,12 +85,15 @@ class Upgrade(MajorUpgrade):
     def test_1_check_reports_each_node_and_changes_nothing(self):
         files = sorted(self.cluster.dir.glob("*/*"))
         self.primary.sql("SELECT pg_create_physical_replication_slot('backup')")
+        copy = "SELECT 1 FROM pg_replication_slots WHERE slot_name = 'backup'"
+        until("the standbys copy the slot", lambda: all(node.sql(copy) for node in self.cluster))
         check = self.pgcm(*self.upgrade_to(17, "--check")).json
         self.primary.sql("SELECT pg_drop_replication_slot('backup')")
+        until("the copies are dropped", lambda: not any(node.sql(copy) for node in self.cluster))
         self.assertEqual(sorted(self.cluster.dir.glob("*/*")), files)
 
         self.assertEqual([(node["node"], node["slots"]) for node in check["nodes"]],
-                         [("p2", ["backup (lost)"]), ("p1", []), ("p3", [])])
+                         [(name, ["backup (lost)"]) for name in ("p2", "p1", "p3")])
         for node in check["nodes"]:
             self.assertEqual(node["bin_dir"], str(bin_dir(17)))
             self.assertEqual((node["extensions"], node["missing_extensions"]), (["pg_trgm", "plpgsql"], []))

@@ -65,10 +65,11 @@ class Readiness(DefaultCluster):
 
     def test_4_slots_left_on_a_standby(self):
         standby = self.standbys[0]
-        for slot in (f"pgcm_{self.primary.name}", "pgcm_removed", "barman"):
+        for slot in (f"pgcm_{standby.name}", "pgcm_removed", "barman"):
             standby.sql(f"SELECT pg_create_physical_replication_slot('{slot}', true)")
-        until("only the site's own slot is left",
-              lambda: standby.sql("SELECT slot_name FROM pg_replication_slots") == [("barman",)])
+        kept = [("barman",), *sorted((f"pgcm_{node.name}",) for node in self.cluster if node is not standby)]
+        until("only the site's own slot and those of the other nodes are left",
+              lambda: standby.sql("SELECT slot_name FROM pg_replication_slots ORDER BY 1") == kept)
         standby.sql("SELECT pg_drop_replication_slot('barman')")
 
     def test_5_replaced_binary(self):

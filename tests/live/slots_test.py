@@ -61,11 +61,12 @@ class Slots(Scenario):
         def planned():
             plan = self.cluster.pgcm(other, "switchover", "--to", new.name, "--dry-run", "--json").expect(0).json
             return [step["detail"] for step in plan["steps"] if step["name"] == "slots"]
-        left = until("a plan with both, once the servers are quick enough", lambda: len(planned()) == 2 and planned())
+        until("the physical slot is copied", lambda: "before_pgcm" in self.slots(new))
+        left = until("a plan with the logical one only", lambda: len(steps := planned()) == 1 and steps)
         self.assertIn(f"orders_sub, do not exist on {new.name}, so", left[0])
-        self.assertIn("before_pgcm", left[1])
 
         old.sql("SELECT pg_drop_replication_slot('before_pgcm')")
+        until("its copies are gone", lambda: all("before_pgcm" not in self.slots(node) for node in self.cluster))
         self.cluster.pgcm(other, "switchover", "--to", new.name, "--yes").expect(0)
         self.assertIs(self.cluster.healthy(), new)
         self.assertEqual(told(), [("slot_retains_wal", "notice", old.name, "orders_sub")])
@@ -94,7 +95,7 @@ class Slots(Scenario):
         self.assertEqual(self.slots(primary)["backup_y"], "lost")
         self.assertIn(slot, self.active(primary))
         self.assertIn("backup_x", self.slots(primary))
-        gone.sql("SELECT pg_create_physical_replication_slot('backup_x')")  # a clone brings no slots
+        until("the clone, which brought no slots, gets a copy", lambda: "backup_x" in self.slots(gone))
         primary.sql("SELECT pg_drop_replication_slot('backup_y')")
 
     def dropped_by_somebody(self, primary, standby):
@@ -111,13 +112,14 @@ class Slots(Scenario):
         until(lambda: f"{slot} is used again: {self.slots(primary)}", lambda: slot in self.active(primary), 150)
 
     def new_primary(self, old):
-        """It has slots for all others at once; those of the old one, once that is a standby, are gone there."""
+        """It has slots for all others at once; so has the old one, once that is a standby."""
         new = self.host_dies(old)
         peers = sorted(f"pgcm_{node.name}" for node in self.cluster if node is not new)
         self.assertEqual(sorted(set(self.slots(new)) - {"backup_x"}), peers)
         self.cluster.start_agents(old)
         self.cluster.healthy()
-        until(lambda: f"no stale slot is left: {self.slots(old)}", lambda: set(self.slots(old)) <= {"backup_x"})
+        kept = {"backup_x", *(f"pgcm_{node.name}" for node in self.cluster if node is not old)}
+        until(lambda: f"it has the slots of a standby: {self.slots(old)}", lambda: set(self.slots(old)) == kept)
         until(lambda: f"all slots are used: {self.active(new)}", lambda: self.active(new) == peers)
 
 

@@ -1,0 +1,224 @@
+#include "agent/slot_plan.hpp"
+
+#include <algorithm>
+
+namespace pgcm::agent {
+namespace {
+
+// WAL is removed by the segment, so a smaller step than its usual size would cost a login and free nothing.
+constexpr std::uint64_t slot_step_bytes = 16U << 20U;
+
+bool is_permanent_physical(const Slot& slot) {
+    return slot.physical && !slot.temporary;
+}
+
+bool is_invalidated(const Slot& slot) {
+    return slot.wal_status == "lost";
+}
+
+const Slot* find_physical_slot(const Observation* node, const std::string& name) {
+    if (node == nullptr) return nullptr;
+    const auto found = std::ranges::find(node->slots, name, &Slot::name);
+    return found != node->slots.end() && is_permanent_physical(*found) ? &*found : nullptr;
+}
+
+bool is_slot_active(const Observation* node, const std::string& name) {
+    const auto* slot = find_physical_slot(node, name);
+    return slot != nullptr && slot->active;
+}
+
+class SlotPlanner {
+  public:
+    SlotPlanner(const View& view, const Policy& policy, SlotChanges allowed)
+        : view_(view), policy_(policy), allowed_(allowed), local_(*view.local_node()) {
+        const auto serving = primaries(view, cluster_system(view));
+        if (serving.size() == 1) primary_ = serving.front();
+        if (policy.slot.empty()) return;
+
+        for (const auto* group : {&policy.nodes, &policy.copies})
+            for (const auto& node : *group) members_[slot_name(policy.slot, node.name)] = &node;
+        is_promotable_ = policy.find_copy(local_.node) == nullptr && !policy.find(local_.node)->nofailover;
+    }
+
+    SlotPlan run(const SlotLedger& before) {
+        for (const auto& slot : local_.slots) {
+            if (!is_permanent_physical(slot)) continue;
+            plan_.ledger[slot.name] = history_of(slot, before);
+            if (primary_ == nullptr || slot.active) continue;
+            if (primary_ == &local_)
+                maintain_on_primary(slot);
+            else
+                maintain_on_standby(slot);
+        }
+        if (primary_ != nullptr && primary_ != &local_ && is_promotable_) create_missing();
+        return std::move(plan_);
+    }
+
+  private:
+    SlotHistory history_of(const Slot& slot, const SlotLedger& before) const {
+        using enum SlotOrigin;
+        if (members_.contains(slot.name)) return {member};
+
+        const bool on_primary = local_.role == Role::primary;
+        const auto known = before.find(slot.name);
+        if (known == before.end()) return {on_primary ? original : site};
+
+        auto history = known->second;
+        if (history.origin == site) return history;
+        // pgcm cannot have taken the reservation away: somebody has replaced the copy.
+        if (history.left_at && !slot.restart_lsn && !is_invalidated(slot)) return {on_primary ? original : site};
+
+        const bool was_consumed = slot.active || (history.left_at && slot.restart_lsn > history.left_at);
+        if (on_primary && (was_consumed || history.origin == used)) return {original};
+        if (was_consumed) return {used};
+        if (history.origin == member) return history;
+
+        // An original that the new primary lacks may hold the only WAL from which its consumer can continue.
+        const auto* there = on_primary ? nullptr : find_physical_slot(primary_, slot.name);
+        const bool has_moved = there != nullptr && (there->active || history.origin == original);
+        if (has_moved) {
+            history.consumer_node = (there->active ? primary_->node : local_.node).str();
+            history.origin = copy;
+        }
+        if (history.origin == copy && !history.left_at) history.left_at = slot.restart_lsn;
+        return history;
+    }
+
+    // The standby from which a cascaded node is configured to stream, while it is one.
+    const Observation* relay_of(const NodePolicy& node) const {
+        const auto* relay = node.follows ? view_.find(*node.follows) : nullptr;
+        return relay != nullptr && accepts_as(Role::standby, *relay) ? relay : nullptr;
+    }
+
+    // The slot that the local one is to follow. Empty: a standby needs none of this name.
+    std::optional<Slot> source_slot(const std::string& name) const {
+        const auto* source = find_physical_slot(primary_, name);
+        if (const auto member = members_.find(name); member != members_.end()) {
+            const auto& node = *member->second;
+            if (!is_promotable_ || node.name == local_.node) return std::nullopt;
+            // The primary has no slot for itself, but needs one on its successor to rejoin.
+            if (node.name == primary_->node) return Slot{name, true, true, local_.replayed, {}, {}};
+
+            const auto* relayed = find_physical_slot(relay_of(node), name);
+            if (relayed != nullptr && (source == nullptr || !source->active)) source = relayed;
+        }
+        if (source == nullptr || is_invalidated(*source)) return std::nullopt;
+        return *source;
+    }
+
+    // What a promotion has left here that no consumer comes for.
+    void maintain_on_primary(const Slot& slot) {
+        const auto& history = plan_.ledger.at(slot.name);
+        if (history.origin == SlotOrigin::member) {
+            const auto member = members_.find(slot.name);
+            if (member == members_.end() || is_slot_active(relay_of(*member->second), slot.name))
+                add(SlotStepKind::expire, slot.name);
+        } else if (history.origin == SlotOrigin::copy) {
+            // A consumer that is tied to a host goes on streaming from the former primary.
+            const auto stayed_on = NodeName::make(history.consumer_node);
+            const auto* source = stayed_on ? find_physical_slot(view_.find(*stayed_on), slot.name) : nullptr;
+            if (source != nullptr && source->active && !is_invalidated(slot)) advance(slot, *source);
+        }
+    }
+
+    void maintain_on_standby(const Slot& slot) {
+        const auto member = members_.find(slot.name);
+        if (member != members_.end() && member->second->follows == local_.node) return;
+
+        const auto origin = plan_.ledger.at(slot.name).origin;
+        // With another prefix, a node's slot that the ledger does not list cannot be told from the site's own.
+        const bool has_our_prefix = policy_.slot.starts_with("pgcm_") && slot.name.starts_with("pgcm_");
+        const bool is_of_a_node = origin == SlotOrigin::member || has_our_prefix;
+        if (!is_of_a_node && origin != SlotOrigin::copy) return;
+
+        const auto source = source_slot(slot.name);
+        if (!source) return add(is_of_a_node ? SlotStepKind::expire : SlotStepKind::drop, slot.name);
+
+        const bool cannot_advance = is_invalidated(slot) || (!slot.restart_lsn && source->restart_lsn);
+        // hot_standby_feedback passes a slot's xmin on to the primary, where it would hold back VACUUM for ever. A new
+        // slot begins at the last restartpoint, so the old one stays while its consumer is away and needs older WAL.
+        const bool has_stale_xmin = slot.holds_xmin && source->active;
+        if (allowed_ == SlotChanges::all && (cannot_advance || has_stale_xmin)) {
+            plan_.ledger.at(slot.name).left_at.reset();
+            add(SlotStepKind::recreate, slot.name);
+        } else if (!cannot_advance) {
+            advance(slot, *source);
+        }
+    }
+
+    void advance(const Slot& slot, const Slot& source) {
+        const auto limit = local_.role == Role::primary ? local_.written : local_.replayed;
+        if (allowed_ == SlotChanges::none || !slot.restart_lsn || !source.restart_lsn || !limit) return;
+
+        const Lsn to{std::min(*source.restart_lsn, *limit).value / slot_step_bytes * slot_step_bytes};
+        if (to <= *slot.restart_lsn) return;
+
+        // A running node may be ahead of this one at a failover. After pg_rewind it replays from the last checkpoint
+        // that both have in common.
+        auto& history = plan_.ledger.at(slot.name);
+        const bool may_need_rewind = history.origin == SlotOrigin::member && source.active;
+        if (history.origin == SlotOrigin::copy) history.left_at = to;
+        plan_.steps.push_back(
+            {may_need_rewind ? SlotStepKind::advance_to_restartpoint : SlotStepKind::advance, slot.name, to});
+    }
+
+    bool is_name_taken(const std::string& name) const {
+        return std::ranges::count(local_.slots, name, &Slot::name) > 0;
+    }
+
+    // The nodes come first: without their slots a new primary has no standby, and commits block.
+    void create_missing() {
+        if (allowed_ != SlotChanges::all) return;
+
+        auto room = local_.max_replication_slots - std::ssize(local_.slots);
+        for (const auto& [name, node] : members_) {
+            if (node->name == local_.node || is_name_taken(name)) continue;
+            if (room > 0 && node->follows != local_.node && source_slot(name)) add(SlotStepKind::create, name);
+            --room;
+        }
+        if (room < 0) return make_room(-room);
+
+        // PostgreSQL copies these itself, and fails if there is no room.
+        room -= std::ranges::count_if(primary_->failover_slots,
+                                      [this](const FailoverSlot& slot) { return !is_name_taken(slot.name); });
+        for (const auto& slot : primary_->slots) {
+            const bool is_wanted =
+                is_permanent_physical(slot) && !is_invalidated(slot) && !members_.contains(slot.name);
+            if (room <= 0 || !is_wanted || is_name_taken(slot.name)) continue;
+
+            plan_.ledger[slot.name] = {SlotOrigin::copy, std::nullopt, primary_->node.str()};
+            add(slot.restart_lsn ? SlotStepKind::create : SlotStepKind::create_unreserved, slot.name);
+            --room;
+        }
+    }
+
+    void make_room(std::ptrdiff_t needed) {
+        for (const auto& [name, history] : plan_.ledger) {
+            if (needed == 0 || history.origin != SlotOrigin::copy) continue;
+            std::erase_if(plan_.steps, [&dropped = name](const SlotStep& step) { return step.slot == dropped; });
+            add(SlotStepKind::drop, name);
+            --needed;
+        }
+    }
+
+    void add(SlotStepKind kind, const std::string& slot) {
+        if (allowed_ == SlotChanges::all) plan_.steps.push_back({kind, slot});
+    }
+
+    const View& view_;
+    const Policy& policy_;
+    SlotChanges allowed_;
+    const Observation& local_;
+    const Observation* primary_ = nullptr;              // null unless there is exactly one
+    std::map<std::string, const NodePolicy*> members_;  // by the name of their slot
+    bool is_promotable_ = false;                        // and pgcm manages slots at all
+    SlotPlan plan_;
+};
+
+}  // namespace
+
+SlotPlan plan_slots(const View& view, const Policy& policy, const SlotLedger& ledger, SlotChanges allowed) {
+    return SlotPlanner{view, policy, allowed}.run(ledger);
+}
+
+}  // namespace pgcm::agent
