@@ -221,14 +221,11 @@ asio::awaitable<postgres::Answer<void>> Voter::open(milliseconds timeout) {
     co_return opened;
 }
 
-// Once a session. Before any lock is taken, so that none outlives this agent's silence.
-asio::awaitable<postgres::Answer<void>> Voter::limit_idleness(milliseconds timeout) {
-    if (ends_by_itself_ || session_.server_version() < has_idle_timeout) co_return postgres::Answer<void>{};
-    std::string sql = fmt::format("SET idle_session_timeout = {}", terms_.idle.count());
-    const auto set = co_await session_.query(std::move(sql), timeout, postgres::Delay::waits);
-    if (!set) co_return tl::unexpected(set.error());
-    ends_by_itself_ = true;
-    co_return postgres::Answer<void>{};
+// Precedes a session's first statement, so that no lock outlives this agent's silence. It is committed, because an
+// error in the rest would undo the setting but not the locks.
+std::string Voter::idle_limit_sql() const {
+    if (ends_by_itself_ || session_.server_version() < has_idle_timeout) return {};
+    return fmt::format("BEGIN; SET idle_session_timeout = {}; COMMIT;", terms_.idle.count());
 }
 
 // 12 and 13 keep the lock of a session that fell silent for ever. Its age by the voter's clock proves nothing: what
@@ -254,21 +251,24 @@ std::string Voter::statement(const failover::VoterQuestion& ask) {
 }
 
 asio::awaitable<void> Voter::warm_up(milliseconds timeout) {
-    const auto give_up_at = clock_.now() + timeout;
-    auto ready = co_await open(timeout);
-    if (ready) ready = co_await limit_idleness(left(give_up_at));
-    if (ready) (void)co_await session_.query(look_, left(give_up_at));
+    if (const auto opened = co_await open(timeout); !opened) co_return;
+    std::string sql = idle_limit_sql() + look_;
+    const auto answered = co_await session_.query(std::move(sql), timeout);
+    ends_by_itself_ = answered.has_value();
 }
 
 asio::awaitable<Result<failover::VoterAnswer>> Voter::ask(failover::VoterQuestion ask, milliseconds timeout) {
-    const auto give_up_at = clock_.now() + timeout;
+    const auto began = clock_.now();
+    auto give_up_at = began + timeout;
     if (!session_.connected()) {
         const auto opened = co_await open(timeout);
         if (!opened) co_return fail(postgres::to_error(opened.error(), "no session"));
+        // On a slow network the login has used up the timeout. Half of its six round trips are enough for the question.
+        give_up_at = std::max(give_up_at, clock_.now() + (clock_.now() - began) / 2);
     }
-    const auto limited = co_await limit_idleness(left(give_up_at));
-    if (!limited) co_return fail(postgres::to_error(limited.error(), "no answer"));
-    auto tables = co_await session_.query(statement(ask), left(give_up_at), postgres::Delay::waits);
+    std::string sql = idle_limit_sql() + statement(ask);
+    auto tables = co_await session_.query(std::move(sql), left(give_up_at), postgres::Delay::waits);
+    ends_by_itself_ = ends_by_itself_ || tables.has_value();
     promised_ = 0;
     if (!tables) {
         if (tables.error().reach != Reach::stalled) session_.close();
@@ -280,7 +280,7 @@ asio::awaitable<Result<failover::VoterAnswer>> Voter::ask(failover::VoterQuestio
     if (answer && answer->held) promised_ = answer->promised;
     if (answer && session_.server_version() >= has_idle_timeout) answer->idle_limit = terms_.idle;
     if (!answer || !terms_.looks_only) co_return answer;
-    const auto recovery = tables->front().single();
+    const auto recovery = tables->at(tables->size() - 2).single();
     co_return supposed(std::move(*answer), ask, terms_, recovery == "t");
 }
 

@@ -61,7 +61,7 @@ class Voter : public VoterLink {
 
   private:
     asio::awaitable<postgres::Answer<void>> open(milliseconds timeout);
-    asio::awaitable<postgres::Answer<void>> limit_idleness(milliseconds timeout);
+    std::string idle_limit_sql() const;
     std::string statement(const failover::VoterQuestion& ask);
     milliseconds left(BootTime give_up_at) const;
     void watch_silence(const postgres::Table& table);

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <boost/asio/experimental/awaitable_operators.hpp>
 #include <list>
 
 #include "agent/local_node.hpp"
@@ -24,8 +25,8 @@ namespace {
 constexpr auto look_interval = 5ms;
 // From the shutdown on, when each query competes with the promotion.
 constexpr auto outage_interval = 20ms;
-// A server that hangs is not waited for while the other one may answer.
-constexpr milliseconds patience = 500ms;
+// A server that hangs is not waited for while the other one may answer. Round trips are added to this.
+constexpr milliseconds shortest_patience = 500ms;
 // Beside those of postgres::lock_keys(): who asks for a switchover.
 constexpr int switchover_object = 3;
 
@@ -143,10 +144,30 @@ class SwitchoverCommand {
         return {io_.get_executor(), observer_.resolver(), config_.reach(*config_.find(node)), node.str(), timeout};
     }
 
+    // Logs in where necessary. Whoever uses the connections next reports a failure.
+    static asio::awaitable<void> ping_both(server::ServerConnection& one, server::ServerConnection& other) {
+        using namespace asio::experimental::awaitable_operators;
+        auto first = one.ask("SELECT 1");
+        auto second = other.ask("SELECT 1");
+        (void)co_await (std::move(first) && std::move(second));
+    }
+
+    // Enough for a query whose packet is lost once, which TCP repeats after two round trips or more.
+    asio::awaitable<void> measure_patience(server::ServerConnection& one, server::ServerConnection& other) {
+        co_await ping_both(one, other);
+        if (!one.session().connected() || !other.session().connected()) co_return;
+
+        const auto began = clock_.now();
+        co_await ping_both(one, other);
+        patience_ += 4 * std::min<milliseconds>(to_ms(clock_.now() - began), config_.policy.probe_timeout);
+    }
+
     asio::awaitable<Result<void>> carry_out() {
         auto writer = peer(from_, config_.command_timeout);
-        auto old = peer(from_, patience), fresh = peer(to_, patience);
-        (void)co_await fresh.ask("SELECT 1");
+        auto target = peer(to_, config_.command_timeout);
+        co_await measure_patience(writer, target);
+        auto old = peer(from_, patience_), fresh = peer(to_, patience_);
+        co_await ping_both(old, fresh);
         // Of two that have looked at the same moment, the second would take the first one's request away.
         std::string lock = fmt::format("SELECT pg_catalog.pg_try_advisory_lock({}, {})",
                                        postgres::lock_keys(config_.cluster).turn_class, switchover_object);
@@ -155,7 +176,6 @@ class SwitchoverCommand {
         if (alone->single() != "t")
             co_return fail(ErrorCode::busy, "another switchover is under way", "retry when it has finished");
         phase_began_ = clock_.now();
-        auto target = peer(to_, config_.command_timeout);
         const auto prepared = co_await server::prepare_switchover(writer, target, to_, options_.lasts);
         if (!prepared) co_return fail(ended(prepared.error()));
         co_await wait_for_other_standbys();
@@ -245,12 +265,12 @@ class SwitchoverCommand {
             const auto role = co_await fresh.ask("SELECT pg_catalog.pg_is_in_recovery()");
             if (role && role->single() == "f") co_return Result<void>{};
             // A quick change leaves no time for the old one.
-            if (clock_.now() - lost > patience) {
+            if (clock_.now() - lost > patience_) {
                 const auto back = co_await answer_of(old);
                 if (back && !back_since) back_since = clock_.now();
                 // It says why as soon as its agent has looked around.
                 if (back &&
-                    (declined(*back) || clock_.now() - *back_since > 2 * config_.policy.scan_period + patience)) {
+                    (declined(*back) || clock_.now() - *back_since > 2 * config_.policy.scan_period + patience_)) {
                     (void)co_await server::keep_role_setting(old, postgres::switchover_setting, "");
                     co_return came_back(*back);
                 }
@@ -290,7 +310,7 @@ class SwitchoverCommand {
     // The others have elected a third node. Looked at once a scan_period, after a while.
     asio::awaitable<std::optional<Error>> led_by_another(BootTime since) {
         const auto now = clock_.now();
-        if (now - since < 4 * patience || now - looked_at_ < config_.policy.scan_period) co_return std::nullopt;
+        if (now - since < 4 * patience_ || now - looked_at_ < config_.policy.scan_period) co_return std::nullopt;
         co_await observer_.prober().look_once(false);
         looked_at_ = clock_.now();
         const auto view = observer_.view();
@@ -334,6 +354,7 @@ class SwitchoverCommand {
     NodeName from_, to_;
     SwitchoverRequest request_;
     std::size_t phase_ = 0;
+    milliseconds patience_ = shortest_patience;
     BootTime phase_began_{}, looked_at_{};
     BootTime last_write_{};  // when the old primary was last known to accept writes
 };

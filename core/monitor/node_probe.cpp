@@ -24,6 +24,10 @@ constexpr milliseconds settings_last = 60s;
 constexpr milliseconds inventory_patience = 5s;  // of somebody who waits for it
 // Anybody who may log in may NOTIFY, and as often as they like.
 constexpr milliseconds between_notifications = 100ms;
+// A statement gets at least so many round trips, even if those before it have used up the probe's timeout.
+constexpr int round_trips_per_statement = 3;
+constexpr int round_trips_per_login = 6;          // with SCRAM
+constexpr milliseconds history_patience = 100ms;  // of a probe for watch_history(); enough on a local network
 
 // The server refused it; a late answer, or none, tells nothing of a right.
 bool is_forbidden(const postgres::Answer<std::string>& answer) {
@@ -51,7 +55,10 @@ NodeProbe::NodeProbe(asio::any_io_executor executor, postgres::Resolver& resolve
       session_(executor, resolver),
       replication_(executor, resolver),
       inventory_session_(executor, resolver),
-      tick_(executor) {
+      tick_(executor),
+      history_session_(executor, resolver),
+      history_wanted_(executor, asio::steady_timer::time_point::max()),
+      history_read_(executor) {
     latest_ = blank();
 }
 
@@ -93,7 +100,9 @@ asio::awaitable<postgres::Answer<void>> NodeProbe::open(BootTime give_up_at) {
     known_timeline_.reset();
     streamed_.reset();
     listens_ = false;
+    const auto began = clock_.now();
     auto opened = co_await session_.connect(target_.conninfo, left(give_up_at), postgres::Delay::waits);
+    round_trip_ = (clock_.now() - began) / round_trips_per_login;
     crowded_ = !target_.witness && !opened && opened.error().sqlstate == too_many_connections;
     if (!crowded_) co_return opened;
     auto conninfo = postgres::Conninfo{target_.conninfo}.set("replication", "database");
@@ -105,7 +114,16 @@ asio::awaitable<postgres::Answer<void>> NodeProbe::open(BootTime give_up_at) {
 
 asio::awaitable<postgres::Answer<NodeProbe::Tables>> NodeProbe::ask(std::string sql, BootTime give_up_at) {
     if (!target_.remark.empty()) sql.insert(0, "/* " + target_.remark + " */ ");
-    co_return co_await session_.query(std::move(sql), left(give_up_at), postgres::Delay::waits);
+    sent_at_ = clock_.now();
+    give_up_at = std::max(give_up_at, sent_at_ + round_trips_per_statement * round_trip_);
+    auto answer = co_await session_.query(std::move(sql), left(give_up_at), postgres::Delay::waits);
+    if (answer) measure_round_trip(clock_.now() - sent_at_);
+    co_return answer;
+}
+
+// Follows a faster answer at once, and slower ones gradually: a single one is more likely that of a busy server.
+void NodeProbe::measure_round_trip(nanoseconds took) {
+    round_trip_ = std::min({took, round_trip_ + (took - round_trip_) / 64, nanoseconds{timeout_} / 2});
 }
 
 asio::awaitable<postgres::Answer<void>> NodeProbe::ask_status(Observation& seen, BootTime give_up_at) {
@@ -168,14 +186,16 @@ asio::awaitable<void> NodeProbe::look(Observation& seen, BootTime give_up_at) {
     }
 }
 
-asio::awaitable<postgres::Answer<std::string>> NodeProbe::replication_command(std::string command,
+asio::awaitable<postgres::Answer<std::string>> NodeProbe::replication_command(postgres::Session& session,
+                                                                              std::string command,
                                                                               BootTime give_up_at) {
     auto conninfo = target_.conninfo;
     conninfo.set("replication", "database");
-    const auto opened = co_await replication_.connect(std::move(conninfo), left(give_up_at), postgres::Delay::waits);
+    const auto opened = co_await session.connect(std::move(conninfo), left(give_up_at), postgres::Delay::waits);
     if (!opened) co_return tl::unexpected(opened.error());
-    const auto tables = co_await replication_.query(std::move(command), left(give_up_at));
-    replication_.close();
+    give_up_at = std::max(give_up_at, clock_.now() + round_trips_per_statement * round_trip_);
+    const auto tables = co_await session.query(std::move(command), left(give_up_at));
+    session.close();
     if (!tables) co_return tl::unexpected(tables.error());
     const bool told = !tables->empty() && !tables->front().rows.empty() && tables->front().rows[0].size() > 1;
     co_return told ? tables->front().rows[0][1].value_or("") : std::string{};
@@ -206,7 +226,7 @@ asio::awaitable<void> NodeProbe::find_timeline(Observation& seen, BootTime give_
             seen.timeline = streamed_;
             co_return;
         }
-        const auto told = co_await replication_command("IDENTIFY_SYSTEM", give_up_at);
+        const auto told = co_await replication_command(replication_, "IDENTIFY_SYSTEM", give_up_at);
         if (!told || told->empty()) {
             seen.timeline = streamed_;
             if (!streamed_ && is_forbidden(told)) seen.missing.push_back({"timeline", "REPLICATION"});
@@ -219,23 +239,47 @@ asio::awaitable<void> NodeProbe::find_timeline(Observation& seen, BootTime give_
     seen.timeline = std::max(known_timeline_->timeline, streamed_.value_or(Timeline{}));
 }
 
+asio::awaitable<void> NodeProbe::read_history(postgres::Session& session, Timeline timeline, BootTime give_up_at) {
+    std::string command = "TIMELINE_HISTORY " + to_string(timeline);
+    const auto told = co_await replication_command(session, std::move(command), give_up_at);
+    history_forbidden_ = is_forbidden(told);
+    if (told && !told->empty()) known_history_ = {timeline, postgres::read_history(*told)};
+}
+
 asio::awaitable<void> NodeProbe::find_history(Observation& seen, BootTime give_up_at) {
     if (!seen.timeline) co_return;
-    if (known_history_ && known_history_->first == *seen.timeline) {
+    const auto is_known = [&] { return known_history_ && known_history_->first == *seen.timeline; };
+    if (*seen.timeline <= Timeline{1}) known_history_ = {*seen.timeline, {}};
+
+    if (!is_known() && !watches_history_) {
+        co_await read_history(replication_, *seen.timeline, give_up_at);
+    } else if (!is_known() && !wanted_history_) {
+        wanted_history_ = seen.timeline;
+        history_wanted_.cancel();
+        history_read_.expires_after(history_patience);
+        boost::system::error_code ignored;
+        co_await history_read_.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+    }
+
+    if (is_known())
         seen.history = known_history_->second;
-        co_return;
+    else if (history_forbidden_)
+        seen.missing.push_back({"history", "REPLICATION"});
+}
+
+asio::awaitable<void> NodeProbe::watch_history() {
+    watches_history_ = true;
+    for (;;) {
+        boost::system::error_code ignored;
+        if (!wanted_history_) co_await history_wanted_.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+        if (!wanted_history_) continue;
+
+        const auto timeline = *wanted_history_;
+        co_await read_history(history_session_, timeline, clock_.now() + timeout_);
+        wanted_history_.reset();
+        const bool was_awaited = history_read_.cancel() > 0;
+        if (!was_awaited && known_history_ && known_history_->first == timeline) kick();
     }
-    std::vector<TimelineSwitch> history;
-    if (*seen.timeline > Timeline{1}) {
-        const auto told = co_await replication_command("TIMELINE_HISTORY " + to_string(*seen.timeline), give_up_at);
-        if (!told || told->empty()) {
-            if (is_forbidden(told)) seen.missing.push_back({"history", "REPLICATION"});
-            co_return;
-        }
-        history = postgres::read_history(*told);
-    }
-    known_history_ = {*seen.timeline, history};
-    seen.history = std::move(history);
 }
 
 asio::awaitable<void> NodeProbe::take_inventory(postgres::Session& session, BootTime give_up_at) {
@@ -272,7 +316,7 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
     if (before != Role::primary || known_as_ != Role::primary)
         slowest_ = {}, unanswered_since_.reset();
     else if (had_session && answers)
-        heard(seen.asked_at);
+        heard(std::max(seen.asked_at, sent_at_));  // a probe may take several statements
     if (seen.reach == Reach::accepting) seen.last_contact = clock_.now();
     if (seen.reach == Reach::accepting && !target_.witness) {
         if (seen.role == Role::standby) co_await find_timeline(seen, give_up_at);
@@ -305,7 +349,8 @@ milliseconds NodeProbe::limit() const {
     constexpr milliseconds longest = 3s;
     constexpr nanoseconds half_life = 5min;
     const auto forgotten = 1 + (clock_.now() - slowest_at_) / half_life;
-    return std::clamp(to_ms(2 * slowest_ / forgotten), heartbeat_->limit, std::max(longest, heartbeat_->limit));
+    const auto jitter = std::max(slowest_ / forgotten - round_trip_, nanoseconds{0});
+    return std::clamp(to_ms(round_trip_ + 2 * jitter), heartbeat_->limit, std::max(longest, heartbeat_->limit));
 }
 
 // An answer that is late says how long the next one may take, but not that of a host that was frozen for longer.

@@ -47,7 +47,8 @@ class NodeProbe {
     NodeProbe(asio::any_io_executor executor, postgres::Resolver& resolver, const Clock& clock, Target target,
               milliseconds timeout);
 
-    // Looks once; never takes longer than the timeout, and never fails: what went wrong is the observation.
+    // Looks once, and never fails: what went wrong is the observation. It takes longer than the timeout only on a slow
+    // network, where each statement gets a few of the measured round trips.
     asio::awaitable<void> observe(bool with_inventory);
 
     // Looks at each moment of `scans`, and at once after kick(), or when the server closes the session, sends a
@@ -59,6 +60,9 @@ class NodeProbe {
     void beat(std::optional<Heartbeat> heartbeat) { heartbeat_ = heartbeat; }
     // Takes the inventory every `period`, by a session of its own, for it may be slow. Runs until cancelled.
     asio::awaitable<void> watch_inventory(milliseconds period);
+    // Reads a primary's timeline history when watch() needs it. That takes a login, for which the news of a promotion
+    // must not wait. Runs until cancelled.
+    asio::awaitable<void> watch_history();
     // The stored membership, by the session of the last look. Not during watch(). Empty: none, or no answer.
     asio::awaitable<std::string> read_membership(milliseconds timeout);
     void kick();
@@ -82,9 +86,11 @@ class NodeProbe {
     asio::awaitable<bool> has_no_later_timeline(BootTime give_up_at);
     asio::awaitable<void> find_timeline(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> find_history(Observation& seen, BootTime give_up_at);
+    asio::awaitable<void> read_history(postgres::Session& session, Timeline timeline, BootTime give_up_at);
     asio::awaitable<void> find_hba_rules(Observation& seen, BootTime give_up_at);
     // Its answer's second column, as IDENTIFY_SYSTEM and TIMELINE_HISTORY have it; may be empty.
-    asio::awaitable<postgres::Answer<std::string>> replication_command(std::string command, BootTime give_up_at);
+    asio::awaitable<postgres::Answer<std::string>> replication_command(postgres::Session& session, std::string command,
+                                                                       BootTime give_up_at);
     asio::awaitable<void> listen();
     asio::awaitable<postgres::Answer<Tables>> ask_between_looks(std::string sql);
     asio::awaitable<void> rest(ScanSchedule scans);
@@ -94,6 +100,7 @@ class NodeProbe {
     bool beats() const;
     milliseconds heartbeat_interval() const;
     milliseconds limit() const;
+    void measure_round_trip(nanoseconds took);
     void miss(Observation& seen);
     void heard(BootTime asked_at);
     milliseconds left(BootTime give_up_at) const;
@@ -107,6 +114,13 @@ class NodeProbe {
     postgres::Session replication_;  // only for the moments that need it; closed again at once
     postgres::Session inventory_session_;
     asio::steady_timer tick_;
+    postgres::Session history_session_;
+    asio::steady_timer history_wanted_, history_read_;  // each is cancelled as a signal
+    bool watches_history_ = false;
+    std::optional<Timeline> wanted_history_;  // that watch_history() is to read, or reads
+    bool history_forbidden_ = false;
+    nanoseconds round_trip_{0};  // of this session
+    BootTime sent_at_;           // its last statement
     bool kicked_ = false;
     bool listens_ = false;
     bool is_writing_ = true;   // its WAL grew between the last two probes

@@ -125,7 +125,9 @@ void Prober::start(ScanSchedule scans, milliseconds inventory_period, std::funct
     };
     for (std::size_t i = 0; i < probes_.size(); ++i) {
         spawn([=, this] { return probes_[i]->watch(scans, [=](bool changed) { looked(i, changed); }); });
-        if (!probes_[i]->is_witness()) spawn([=, this] { return probes_[i]->watch_inventory(inventory_period); });
+        if (probes_[i]->is_witness()) continue;
+        spawn([=, this] { return probes_[i]->watch_inventory(inventory_period); });
+        spawn([=, this] { return probes_[i]->watch_history(); });
     }
     if (etcd_)
         spawn([=, this] { return etcd_->watch(scans, [=, this](bool changed) { looked(probes_.size(), changed); }); });

@@ -41,6 +41,7 @@ struct Session::Line {
 
     SocketWatch socket;  // a duplicate of libpq's, which libpq may close and open at will
     asio::steady_timer deadline;
+    milliseconds round_trip{0};  // how long the last TCP handshake took
     bool expired = false;
     std::uint64_t round = 0;
 };

@@ -22,6 +22,12 @@ class TimeBudget {
     BootTime end_;
 };
 
+// Once a host has accepted the connection, a login gets at least this many of its round trips, whatever the timeout.
+// With TLS and SCRAM the handshake takes six, and the first statements one.
+constexpr int handshake_round_trips = 9, setup_round_trips = 3;
+// A TCP handshake that took longer has probably lost a packet.
+constexpr milliseconds longest_round_trip = 400ms;
+
 // Set in the environment or its service; libpq's own "prefer" is nobody's wish.
 bool encryption_by_gss_is_asked_for() {
     const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options{PQconndefaults(), &PQconninfoFree};
@@ -122,7 +128,7 @@ asio::awaitable<Answer<void>> Session::connect(Conninfo conninfo, milliseconds t
         done = co_await try_addresses(std::move(target), timeout);
     }
     if (done && takes_sql(conninfo)) {
-        const Line::Armed armed(line_, budget.left());
+        const Line::Armed armed(line_, std::max(budget.left(), setup_round_trips * line_->round_trip));
         const bool replication = conninfo.get("replication").has_value();
         done = co_await meet_server(replication);
     }
@@ -182,13 +188,16 @@ asio::awaitable<Answer<void>> Session::try_address(std::string conninfo, millise
         connection_.get(), [](void*, const char*) {}, nullptr);
     if (PQstatus(connection_.get()) == CONNECTION_BAD) co_return tl::unexpected(failed_login(connection_.get()));
 
-    if (tcp_timeout < timeout && PQstatus(connection_.get()) == CONNECTION_STARTED && adopt_socket()) {
+    line_->round_trip = 0ms;
+    if (PQstatus(connection_.get()) == CONNECTION_STARTED && adopt_socket()) {
+        const auto began = SystemClock{}.now();
         const Line::Armed connecting(line_, tcp_timeout);
         if (co_await wait(asio::socket_base::wait_write) == Wait::expired)
             co_return tl::unexpected(Failure{Reach::silent, {}, "no answer to the connection attempt"});
+        line_->round_trip = std::min(to_ms(SystemClock{}.now() - began), longest_round_trip);
         handshake_ = PQconnectPoll(connection_.get());
     }
-    const Line::Armed armed(line_, budget.left());
+    const Line::Armed armed(line_, std::max(budget.left(), handshake_round_trips * line_->round_trip));
     co_return co_await handshake();
 }
 

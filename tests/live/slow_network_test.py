@@ -1,0 +1,55 @@
+#!/usr/bin/python3
+"""With default settings, everything works at a round trip of 150 ms between the hosts, including init and join."""
+from clients import Clients, overlap
+from network_cluster import NetworkCluster
+from scenario import Scenario, main
+from workload import wait_ready
+
+
+class SlowNetwork(Scenario):
+    def make_cluster(self):
+        cluster = NetworkCluster()
+        cluster.set_up(round_trip=150)
+        return cluster
+
+    def setUp(self):
+        super().setUp()
+        self.primary = wait_ready(self.cluster)
+        self.timeline = self.primary.timeline()
+
+    def assert_one_clean_change(self, clients):
+        new = self.cluster.healthy(180)
+        clients.stop()
+        self.assertIsNot(new, self.primary)
+        self.assert_promoted_once(new, self.timeline)
+        self.assertEqual(clients.lost(new), [])
+        self.assertEqual(overlap(clients.rows), 0)
+
+    def test_commands_see_every_node(self):
+        for node in self.cluster:
+            status = self.cluster.pgcm(node, "status", "--json").expect(0).json
+            self.assertEqual(status["primary"], self.primary.name)
+        check = self.cluster.pgcm(self.primary, "config", "check", "--json").expect(0).json
+        self.assertEqual([finding for finding in check["findings"] if finding["severity"] == "error"], [])
+
+    def test_switchover(self):
+        standby = next(node for node in self.cluster if node is not self.primary)
+        with Clients(self.cluster, patience=30, finder=0, login_timeout=5) as clients:
+            clients.wait_rows(5)
+            self.cluster.pgcm(standby, "switchover", "--yes", seconds=180).expect(0)
+            clients.wait_rows(5)
+            self.assert_one_clean_change(clients)
+
+    def test_power_off(self):
+        with Clients(self.cluster, patience=30, finder=0, login_timeout=5) as clients:
+            clients.wait_rows(5)
+            self.cluster.power_off(self.primary)
+            clients.wait_rows(5)
+            self.cluster.power_on(self.primary)
+            self.assert_one_clean_change(clients)
+        for node in self.cluster:
+            self.assertNotRegex(node.log(), "point the local standby at .* failed")
+
+
+if __name__ == "__main__":
+    main()
