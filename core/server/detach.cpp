@@ -62,20 +62,13 @@ class Reading {
 // after the signal is one that it started with the new setting, and there is never more than one. Where it has still
 // WAL to replay, it does not look after the walreceiver, which goes on acknowledging: then that one is ended as the
 // startup process would do it.
-Done prove_end(Site& site, bool& archive_suspended) {
+Done prove_end(Site& site) {
     const auto& clock = site.server.data().clock();
-    auto check_archive_at = clock.now() + 1s;
     Reading reading;
     int first = 0;  // walreceiver since the signal
     ServerConnection local{co_await asio::this_coro::executor, site};
     ReplayProgress progress{site, local, site.command_timeout};
     while (!progress.stalled()) {
-        // With a slow restore_command the startup process never waits between two attempts.
-        if (!archive_suspended && clock.now() >= check_archive_at) {
-            const auto suspended = co_await suspend_running_restore(site, local);
-            archive_suspended = suspended.value_or(false);
-            check_archive_at = clock.now() + 1s;
-        }
         co_await progress.update();
         const auto startup = co_await look_at_startup(local);
         if (!startup) co_return fail(startup.error());
@@ -123,17 +116,12 @@ Detail end_stream(Site& site, ServerConnection& local) {
     auto conninfo = Conninfo::parse(before).value_or(Conninfo{});
     conninfo.set("host", no_host).set("hostaddr", "").set("port", "");
     const Parameters changed{{"primary_conninfo", conninfo.str()}};
-    auto done = co_await alter_and_reload(local.session(), changed, site.command_timeout);
-    bool archive_suspended = false;
-    if (done) done = co_await prove_end(site, archive_suspended);
-    // A call of restore_command that never returns keeps the startup process from loading any setting. A restarted
-    // server has no old stream, and must not call it again before it streams.
-    if (!done && done.error().code == ErrorCode::timeout && archive_suspended) {
-        done = co_await restart_standby(site, local);
-        co_return with_detail(done, before);
-    }
-    // After a failure here, the next promote or follow resumes it.
-    if (archive_suspended) (void)co_await resume_archive(site, local);
+    // The startup process calls restore_command when the stream ends, and loads no setting until that returns. If it
+    // cannot be skipped, the proof only takes longer.
+    (void)co_await skip_archive(site, local);
+    auto done = co_await local.order("log in to", "SELECT 1");
+    if (done) done = co_await alter_and_reload(local.session(), changed, site.command_timeout);
+    if (done) done = co_await prove_end(site);
     co_return with_detail(done, before);
 }
 
@@ -149,6 +137,7 @@ asio::awaitable<Result<OperationReport>> detach(Site& site) {
         steps.emplace_back("stream", "stop streaming", [&] { return end_and_keep(site, local); });
     steps.emplace_back("primary_conninfo", "clear primary_conninfo", [&] { return set_nobody(site, local); });
     auto done = co_await runner.run(std::move(steps));
+    if (!site.agent_resumes_archive && !site.dry_run) (void)co_await resume_archive(site, local);
     co_return co_await runner.finish(std::move(done));
 }
 

@@ -8,6 +8,7 @@
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/target_timeline.hpp"
 #include "server/replay_progress.hpp"
+#include "server/restore_wrapper.hpp"
 #include "server/slow_archive.hpp"
 #include "server/upstream.hpp"
 
@@ -37,6 +38,7 @@ class Follow {
         auto done = co_await check();
         if (done) done = co_await retarget_timeline(site_, runner_, local_, primary_);
         if (done) done = co_await read_settings();
+        if (done) done = co_await check_need_for_archive();
         if (!done) co_return fail(done.error());
         // Each takes some logins, and until all are over nothing streams.
         auto chosen = choose_conninfo();
@@ -54,10 +56,7 @@ class Follow {
         if (!request_.slot.empty())
             done = co_await runner_.step("slot", "create replication slot " + request_.slot,
                                          [this] { return provide_free_slot(); });
-        if (done) done = co_await point();
-        if (done && is_suspended_restore_command(settings_["restore_command"]))
-            done = co_await runner_.attempt("resume_archive", "resume restore_command",
-                                            [this] { return resume_when_streaming(); });
+        if (done) done = co_await point_without_archive();
         if (done && request_.former && !request_.slot.empty())
             done = co_await runner_.attempt("drop_own_slot", "drop its slot on the previous upstream",
                                             [this] { return drop_former_slot(); });
@@ -164,21 +163,53 @@ class Follow {
         co_return Result<void>{};
     }
 
-    // After an interrupted promotion. A streaming standby does not call the command, which may still hang.
-    Done resume_when_streaming() {
-        if (walreceiver_.empty()) (void)co_await verify_streaming();
-        co_return co_await resume_archive(site_, local_);
+    // Before the comparison of WAL, which fails until the archive has closed the gap.
+    Done check_need_for_archive() {
+        if (settings_["restore_command"].empty()) co_return Result<void>{};
+        const bool upstream_suffices = co_await upstream_has_next_segment();
+        needs_archive_ = !upstream_suffices;
+        if (!needs_archive_ || !parse_wrapper(settings_["restore_command"])) co_return Result<void>{};
+        co_return co_await runner_.attempt("resume_archive", "resume restore_command", [this] { return resume(); });
+    }
+
+    // The startup process asks the archive before it starts a WAL receiver, and again at the end of each timeline.
+    Done point_without_archive() {
+        if (settings_["restore_command"].empty()) co_return co_await point();
+
+        Result<void> done;
+        if (!needs_archive_)
+            done = co_await runner_.attempt("skip_archive", "stop calling restore_command", [this] { return skip(); });
+        if (done) done = co_await point();
+        if (site_.agent_resumes_archive && !needs_archive_) co_return done;
+
+        // A streaming standby does not call the command, which may still hang.
+        if (done && !site_.dry_run && !needs_archive_ && walreceiver_.empty()) (void)co_await verify_streaming();
+        (void)co_await runner_.attempt("resume_archive", "resume restore_command", [this] { return resume(); });
+        co_return done;
+    }
+
+    Detail skip() {
+        const auto outcome = co_await skip_archive(site_, local_);
+        if (!outcome) co_return fail(outcome.error());
+        co_return std::string{describe(*outcome)};
+    }
+
+    Detail resume() {
+        const auto resumed = co_await resume_archive(site_, local_);
+        if (!resumed) co_return fail(resumed.error());
+        co_return *resumed ? "resumed" : "it was not restricted";
     }
 
     // Whether the upstream still has the WAL segment that the standby needs next.
     asio::awaitable<bool> upstream_has_next_segment() {
         const auto state = co_await read_replay_state(site_, local_);
         if (!state) co_return false;
+        const auto next = std::max(state->replayed, state->received);
         // The last 16 digits of a segment's name are the high half of the LSN and the number of the segment within it.
         std::string sql = fmt::format(
             "SELECT FROM pg_ls_waldir(), pg_control_init() WHERE substr(name, 9) ="
             " '{:08X}' || upper(lpad(to_hex({} / bytes_per_wal_segment), 8, '0'))",
-            state->replayed.value >> 32U, state->replayed.value & 0xFFFF'FFFFU);
+            next.value >> 32U, next.value & 0xFFFF'FFFFU);
         const auto found = co_await primary_.ask(std::move(sql));
         co_return found && !found->rows.empty();
     }
@@ -308,6 +339,7 @@ class Follow {
     bool complete_ = false;   // also which database has the logical slots
     bool elsewhere_ = false;  // it is told to stream from another place
     bool changed_ = false;
+    bool needs_archive_ = false;      // it has a restore_command, and the upstream lacks its next segment
     bool only_slot_is_lost_ = false;  // its slot is invalidated, but no WAL is missing
 };
 
@@ -364,27 +396,39 @@ asio::awaitable<Result<Conninfo>> write_upstream(Site& site, ServerConnection& l
     co_return wanted;
 }
 
-Detail provide_slot_if_used(ServerConnection& upstream, std::string slot) {
-    if (slot.empty()) co_return "";
-    co_return co_await provide_slot(upstream, std::move(slot));
+// Saves the login and the queries, about nine round trips, where the slot is known to exist.
+Detail provide_missing_slot(ServerConnection& upstream, const FollowRequest& request) {
+    if (request.slot.empty() || request.slot_exists) co_return "";
+    co_return co_await provide_slot(upstream, request.slot);
+}
+
+// For the login of the WAL receiver: TCP, TLS and SCRAM take up to seven round trips. Nobody is promoted meanwhile.
+milliseconds time_to_connect(const FollowRequest& request) {
+    return std::min<milliseconds>(500ms + 8 * request.round_trip, 4s);
 }
 
 Detail turn(Site& site, ServerConnection& local, ServerConnection& candidate, const FollowRequest& request) {
     using namespace asio::experimental::awaitable_operators;
-    constexpr milliseconds patience = 500ms;  // nobody is promoted meanwhile
     // Both precede the reload: a walreceiver that finds no slot retries only after wal_retrieve_retry_interval.
-    auto provided = provide_slot_if_used(candidate, request.slot);
+    auto provided = provide_missing_slot(candidate, request);
     auto written = write_upstream(site, local, request);
     const auto both = co_await (std::move(provided) && std::move(written));
     const auto& slot = std::get<0>(both);
     const auto& wanted = std::get<1>(both);
     if (!wanted) co_return fail(wanted.error());
 
+    // The candidate has all WAL of this standby and more. If it has removed some, follow() resumes the archive.
+    const auto archive = co_await skip_archive(site, local);
+    if (!archive) co_return fail(archive.error());
+    const bool restarted = *archive == ArchiveOutcome::restarted;
+
     auto done = co_await reload(local.session(), site.command_timeout);
     if (!slot) co_return slot;
+    // The candidate is probably being restarted for the same reason.
+    const auto patience = time_to_connect(request) + (restarted ? 2s : 0s);
     const auto address = wanted->addresses().front();
     if (done) done = co_await see_it_stream(site, local, address, patience);
-    co_return with_detail(done, wanted->masked());
+    co_return with_detail(done, restarted ? std::string{describe(*archive)} : wanted->masked());
 }
 
 }  // namespace

@@ -20,6 +20,9 @@ struct Site {
     // Called when a step begins, gets on and ends. May be empty.
     std::function<void(const Step&)> progress{};
     bool dry_run = false;
+    // An operation may leave restore_command restricted, because the agent resumes it when the failover is over.
+    bool agent_resumes_archive = false;
+    std::optional<Lsn> primary_reached{};  // the last position at which the agent saw the primary write
 };
 
 // All operations: the error says at which step it ended; `interrupted` when the coroutine was cancelled on the way
@@ -84,6 +87,8 @@ struct FollowRequest {
     bool of_candidate = false;              // `to` is a standby that is about to be promoted
     bool relays = false;                    // `to` is a standby that stays one, and may be a moment behind
     std::optional<Conninfo> former{};       // where the standby streamed from: its slot there is dropped
+    bool slot_exists = false;               // the last probe of `to` showed `slot`
+    milliseconds round_trip{0};             // to `to`, at most
 };
 // Points the local standby at the primary. Settings of the present primary_conninfo other than host and port stay. Its
 // slot is made first where it is missing or lost.

@@ -142,6 +142,21 @@ Detail take_back(Site& site) {
                           "no process of it is left");
 }
 
+Detail check_archive(Site& site, ServerConnection& local, const PromoteRequest& request) {
+    // A restart would end the session by which the old primary permits the promotion.
+    const auto restart = request.only_while.empty() ? Restart::allowed : Restart::forbidden;
+    const auto outcome = co_await limit_archive(site, local, restart);
+    if (!outcome) co_return fail(outcome.error());
+    // The agent has recorded which postmaster it asks for a promotion, and must not ask another one.
+    if (*outcome == ArchiveOutcome::restarted)
+        co_return fail(ErrorCode::refused, std::string{describe(*outcome)}, "the agent will repeat the election");
+
+    // An agent without a lease must request the promotion soon after its election, so it cannot wait for the archive.
+    const bool may_wait = !request.allowed || request.term != 0;
+    if (*outcome == ArchiveOutcome::needed && may_wait) co_return co_await bypass_slow_archive(site, local);
+    co_return std::string{describe(*outcome)};
+}
+
 Done promote_standby(Site& site, OperationRunner& runner, ServerConnection& local, const PromoteRequest& request) {
     auto done = co_await runner.step("settings", "check the settings that hot standby requires",
                                      [&] { return raise_settings(site, local); });
@@ -150,11 +165,8 @@ Done promote_standby(Site& site, OperationRunner& runner, ServerConnection& loca
                                        [&] { return resume_replay(local); });
     if (!done) co_return done;
 
-    // An agent without a lease must request the promotion soon after its election, so it cannot wait for the archive.
-    const bool may_wait = !request.allowed || request.term != 0;
-    if (may_wait)
-        done =
-            co_await runner.step("archive", "check restore_command", [&] { return bypass_slow_archive(site, local); });
+    done =
+        co_await runner.step("archive", "check restore_command", [&] { return check_archive(site, local, request); });
     if (done) {
         done = co_await runner.step("promote", "promote the local server",
                                     [&] { return ask_for_promotion(site, local, request); });
@@ -203,7 +215,8 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
         if (done)
             done = co_await runner.attempt("slot", "create replication slot " + slot,
                                            [&] { return provide_slot(local, slot); });
-    if (!site.dry_run && local.session().connected()) {
+    const bool is_retried = !done && site.agent_resumes_archive;
+    if (!site.dry_run && !is_retried && local.session().connected()) {
         // After a promotion that was taken back this fails, and the restarted server keeps the suspension.
         const auto resumed = co_await resume_archive(site, local);
         if (done && !resumed) runner.skip("resume_archive", "resume restore_command", resumed.error().what);

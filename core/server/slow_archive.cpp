@@ -3,23 +3,20 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <sstream>
 
 #include "server/alter_system.hpp"
 #include "server/replay_progress.hpp"
+#include "server/restore_wrapper.hpp"
 
 namespace pgcm::server {
 namespace {
 
-// A suspended command reads ": suspended_by_pgcm IN_AUTO_CONF SERVER_START ; [ expired ] || exit 1; ORIGINAL".
-constexpr std::string_view suspension_begin = ": suspended_by_pgcm ", suspension_end = " || exit 1; ";
-
 struct RestoreSetting {
     std::string command;        // the site's own
     bool in_auto_conf = false;  // where the site has set it
-    bool can_suspend = false;
-    bool suspended = false;
-    bool restarted = false;  // the server was started after the suspension
+    bool can_restrict = false;
+    std::optional<Restriction> restriction;
+    bool restarted = false;  // the server was started after the restriction began
     std::string server_start;
 };
 
@@ -37,15 +34,13 @@ asio::awaitable<Result<RestoreSetting>> read_restore_setting(ServerConnection& l
     const auto& row = table->rows.front();
     setting.command = row.at(0).value_or("");
     setting.in_auto_conf = row.at(1) == "t";
-    setting.can_suspend = row.at(2) == "t";
+    setting.can_restrict = row.at(2) == "t";
     setting.server_start = row.at(3).value_or("");
-    setting.suspended = is_suspended_restore_command(setting.command);
-    if (setting.suspended) {
-        std::istringstream prefix{setting.command.substr(suspension_begin.size())};
-        std::string server_start;
-        prefix >> setting.in_auto_conf >> server_start;
-        setting.restarted = server_start != setting.server_start;
-        setting.command.erase(0, setting.command.find(suspension_end) + suspension_end.size());
+    if (auto wrapper = parse_wrapper(setting.command)) {
+        setting.command = std::move(wrapper->command);
+        setting.in_auto_conf = wrapper->in_auto_conf;
+        setting.restriction = wrapper->restriction;
+        setting.restarted = wrapper->server_start != setting.server_start;
     }
     co_return setting;
 }
@@ -58,21 +53,87 @@ Done apply_restore_command(Site& site, ServerConnection& local, std::string valu
     co_return done;
 }
 
-Done unsuspend_restore(Site& site, ServerConnection& local, const RestoreSetting& setting) {
+Done unwrap_restore(Site& site, ServerConnection& local, const RestoreSetting& setting) {
     if (setting.in_auto_conf) co_return co_await apply_restore_command(site, local, setting.command);
     auto done = co_await site.server.data().reset_parameter("restore_command");
     if (done) done = co_await reload(local.session(), site.command_timeout);
     co_return done;
 }
 
-Done suspend_restore(Site& site, ServerConnection& local, const RestoreSetting& setting) {
+Done restrict_restore(Site& site, ServerConnection& local, const RestoreSetting& setting, Restriction restriction) {
+    // Before version 16, PostgreSQL cuts the command off at 1024 bytes, after it has replaced %f and %p.
+    constexpr std::size_t longest_command = 920;
     const auto expiry = site.server.data().clock().wall() + 10 * site.command_timeout;
-    auto value = fmt::format("{}{:d} {} ; [ $(date +%%s) -ge {} ]{}{}", suspension_begin, setting.in_auto_conf,
-                             setting.server_start, expiry.time_since_epoch() / 1s, suspension_end, setting.command);
+    RestoreWrapper wrapper{restriction, setting.command, setting.in_auto_conf, setting.server_start};
+    if (wrapper_text(wrapper, expiry).size() > longest_command) wrapper.restriction = Restriction::suspended;
+
+    auto value = wrapper_text(wrapper, expiry);
     auto done = co_await apply_restore_command(site, local, std::move(value));
-    // The server may not have loaded the file, in which case resume_archive() would not see the suspension.
-    if (!done) (void)co_await unsuspend_restore(site, local, setting);
+    // The server may not have loaded the file, in which case resume_archive() would not see the restriction.
+    if (!done) (void)co_await unwrap_restore(site, local, setting);
     co_return done;
+}
+
+// An archive has only complete segments. So it has no more than this server unless the primary got to a later one.
+asio::awaitable<Result<bool>> may_need_archive(Site& site, ServerConnection& local) {
+    if (!site.primary_reached) co_return true;
+    std::string sql = fmt::format(
+        "SELECT div('{}'::pg_lsn - '0/0', bytes_per_wal_segment) > div(greatest(pg_last_wal_receive_lsn(),"
+        " pg_last_wal_replay_lsn()) - '0/0', bytes_per_wal_segment) FROM pg_control_init()",
+        to_string(*site.primary_reached));
+    const auto is_behind = co_await local.get("read the WAL position of", std::move(sql));
+    if (!is_behind) co_return fail(is_behind.error());
+    co_return is_behind->single() != "f";
+}
+
+// Longer than a limited call, plus the time that a restart would need to replay from the last restartpoint.
+asio::awaitable<milliseconds> patience_before_restart(ServerConnection& local) {
+    constexpr milliseconds shortest = restore_call_limit + 250ms;
+    constexpr std::uint64_t replayed_bytes_per_ms = 100'000;
+    const auto table = co_await local.ask("SELECT redo_lsn, pg_last_wal_replay_lsn() FROM pg_control_checkpoint()");
+    if (!table || table->rows.empty()) co_return shortest;
+
+    const auto redo = parse_lsn(table->rows[0].at(0).value_or("")).value_or(Lsn{});
+    const auto replayed = std::max(redo, parse_lsn(table->rows[0].at(1).value_or("")).value_or(Lsn{}));
+    co_return shortest + milliseconds{static_cast<std::int64_t>((replayed.value - redo.value) / replayed_bytes_per_ms)};
+}
+
+// Whether a call outlasts that patience. The startup process loads a new setting only between two attempts to read a
+// segment, and one attempt makes several calls.
+asio::awaitable<Result<bool>> restore_hangs(Site& site, ServerConnection& local, int calls_to_watch) {
+    const auto patience = co_await patience_before_restart(local);
+    StallTimer call{site.server.data().clock(), patience};
+    for (int calls = 0, last_pid = 0;;) {
+        const auto state = co_await read_replay_state(site, local);
+        if (!state) co_return fail(state.error());
+        if (std::exchange(last_pid, state->restore_pid) != state->restore_pid) ++calls;
+        if (state->restore_pid == 0 || calls > calls_to_watch) co_return false;
+
+        call.observe(std::to_string(state->restore_pid));
+        if (call.expired()) co_return true;
+        co_await pause_for(look_interval);
+    }
+}
+
+asio::awaitable<Result<ArchiveOutcome>> leave_archive(Site& site, ServerConnection& local, RestoreSetting setting,
+                                                      Restriction restriction, Restart restart) {
+    // After a restart the archive is known to hang. A limit is not renewed, or it would forget a timeout.
+    const bool is_restricted = setting.restarted || setting.restriction == restriction;
+    if (!is_restricted)
+        if (const auto done = co_await restrict_restore(site, local, setting, restriction); !done)
+            co_return fail(done.error());
+    if (restart == Restart::forbidden || !site.server.settings().managed) co_return ArchiveOutcome::restricted;
+
+    // A limited command keeps being called, and one answer shows that the archive is there.
+    const int calls_to_watch = restriction == Restriction::limited ? 1 : 3;
+    const auto hangs = co_await restore_hangs(site, local, calls_to_watch);
+    if (!hangs) co_return fail(hangs.error());
+    if (!*hangs) co_return ArchiveOutcome::restricted;
+
+    auto done = co_await restrict_restore(site, local, setting, Restriction::skipped);
+    if (done) done = co_await restart_standby(site, local);
+    if (!done) co_return fail(done.error());
+    co_return ArchiveOutcome::restarted;
 }
 
 // The state during a slow call of restore_command. Empty as soon as no call runs or a whole call was fast. After the
@@ -109,20 +170,45 @@ asio::awaitable<Result<ReplayState>> wait_for_end_of_replay(Site& site, ServerCo
 
 }  // namespace
 
-bool is_suspended_restore_command(std::string_view value) {
-    return value.starts_with(suspension_begin) && value.find(suspension_end) != std::string_view::npos;
+std::string_view describe(ArchiveOutcome outcome) {
+    switch (outcome) {
+        case ArchiveOutcome::unused: break;
+        case ArchiveOutcome::needed: return "the archive may have WAL that the local server lacks";
+        case ArchiveOutcome::restricted: return "restore_command is restricted until the change of primary is over";
+        case ArchiveOutcome::restarted: return "restarted the local server, because restore_command did not return";
+    }
+    return "";
+}
+
+asio::awaitable<Result<ArchiveOutcome>> skip_archive(Site& site, ServerConnection& local) {
+    const auto setting = co_await read_restore_setting(local);
+    if (!setting) co_return fail(setting.error());
+    if (!setting->can_restrict) co_return ArchiveOutcome::unused;
+    co_return co_await leave_archive(site, local, *setting, Restriction::skipped, Restart::allowed);
+}
+
+asio::awaitable<Result<ArchiveOutcome>> limit_archive(Site& site, ServerConnection& local, Restart restart) {
+    const auto setting = co_await read_restore_setting(local);
+    if (!setting) co_return fail(setting.error());
+    if (!setting->can_restrict) co_return ArchiveOutcome::unused;
+
+    const auto needed = co_await may_need_archive(site, local);
+    if (!needed) co_return fail(needed.error());
+    if (*needed) co_return ArchiveOutcome::needed;
+    co_return co_await leave_archive(site, local, *setting, Restriction::limited, restart);
 }
 
 Detail bypass_slow_archive(Site& site, ServerConnection& local) {
     const auto setting = co_await read_restore_setting(local);
     if (!setting) co_return fail(setting.error());
-    if (!setting->can_suspend) co_return "";
-    if (setting->restarted) co_return "restore_command is suspended since before the server was restarted";
+    if (!setting->can_restrict) co_return "";
+    if (setting->restarted && setting->restriction == Restriction::suspended)
+        co_return "restore_command is suspended since before the server was restarted";
 
     bool delivers = false;
-    for (bool suspended = setting->suspended;; suspended = true) {
+    for (bool suspended = setting->restriction.has_value();; suspended = true) {
         if (suspended)
-            if (const auto resumed = co_await unsuspend_restore(site, local, *setting); !resumed)
+            if (const auto resumed = co_await unwrap_restore(site, local, *setting); !resumed)
                 co_return fail(resumed.error());
         const auto before = co_await find_slow_restore(site, local, suspended);
         if (!before) co_return "";
@@ -130,7 +216,7 @@ Detail bypass_slow_archive(Site& site, ServerConnection& local) {
 
         // The startup process loads a setting only after it has tried to read the next segment, so the site's command
         // still gets that attempt (WaitForWALToBecomeAvailable in xlogrecovery.c).
-        if (const auto done = co_await suspend_restore(site, local, *setting); !done)
+        if (const auto done = co_await restrict_restore(site, local, *setting, Restriction::suspended); !done)
             co_return "restore_command is slow, and could not be suspended: " + done.error().what;
         const auto after = co_await wait_for_end_of_replay(site, local);
         if (!after) co_return fail(after.error());
@@ -150,18 +236,21 @@ asio::awaitable<Result<bool>> suspend_running_restore(Site& site, ServerConnecti
     if (!state) co_return fail(state.error());
     const auto setting = co_await read_restore_setting(local);
     if (!setting) co_return fail(setting.error());
-    if (state->restore_pid == 0 || !setting->can_suspend) co_return false;
+    if (state->restore_pid == 0 || !setting->can_restrict) co_return false;
 
-    const auto done = co_await suspend_restore(site, local, *setting);
+    const auto done = co_await restrict_restore(site, local, *setting, Restriction::suspended);
     if (!done) co_return fail(done.error());
     co_return true;
 }
 
-Done resume_archive(Site& site, ServerConnection& local) {
+asio::awaitable<Result<bool>> resume_archive(Site& site, ServerConnection& local) {
     const auto setting = co_await read_restore_setting(local);
     if (!setting) co_return fail(setting.error());
-    if (!setting->suspended) co_return Result<void>{};
-    co_return co_await unsuspend_restore(site, local, *setting);
+    if (!setting->restriction) co_return false;
+
+    const auto done = co_await unwrap_restore(site, local, *setting);
+    if (!done) co_return fail(done.error());
+    co_return true;
 }
 
 }  // namespace pgcm::server
