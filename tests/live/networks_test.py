@@ -87,7 +87,8 @@ class Networks(Scenario):
         # The addresses must outlast the agents that reported them.
         def recorded(node):
             sql = "SELECT host(address) FROM pgcm.client_addresses WHERE expires_at IS NULL"
-            return {row[0] for row in ask({**node.superuser, "dbname": "pgcm"}, sql, 5)} >= set(map(source_of, self.cluster))
+            rows = ask({**node.superuser, "dbname": "pgcm"}, sql, 5)
+            return {row[0] for row in rows} >= set(map(source_of, self.cluster))
         until("every node has the new addresses in its catalog", lambda: all(map(recorded, self.cluster)))
         for node in self.cluster:
             if node is not primary:
