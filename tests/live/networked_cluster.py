@@ -2,8 +2,10 @@
 import secrets
 import shutil
 
+from clients import Clients, overlap
 from local_cluster import LocalCluster, LocalNode
 from processes import run
+from workload import wait_ready
 
 # The prefix of a host's address, and the length of the network's mask.
 FIRST, SECOND, THIRD, IPV6 = ("10.81.0.", 24), ("10.82.0.", 24), ("10.83.0.", 24), ("fd81::", 64)
@@ -88,6 +90,17 @@ class NetworkedCluster(LocalCluster):
             hba.write("host postgres client all scram-sha-256\n")
         node.sql("SELECT pg_reload_conf()")
         return line
+
+    def assert_failover(self):
+        """The primary's host is lost while clients write, and they go on writing."""
+        primary = wait_ready(self)
+        with Clients(self, patience=5.0) as clients:
+            clients.wait_rows(5, primary)
+            self.lose_host(primary)
+            successor = self.wait_primary(primary)
+            clients.wait_rows(5, successor)
+        assert not clients.lost(successor), f"acknowledged rows are lost: {clients.lost(successor)}"
+        assert overlap(clients.rows) == 0, "two nodes acknowledged rows at once"
 
     def remove(self):
         super().remove()

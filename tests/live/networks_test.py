@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """On hosts with several networks, each member admits every other one from the address that it connects from."""
-from clients import Clients
 from networked_cluster import FIRST, IPV6, SECOND, NetworkedCluster, ip
 from scenario import Scenario, main
 from waiting import ask, until
@@ -44,15 +43,6 @@ class Networks(Scenario):
                     and (f"pgcm-agent/{client.name}", source_of(client, server)) not in server.sql(sql)]
         until(lambda: f"the agents' logins {missing()}", lambda: not missing(), 30)
 
-    def assert_failover(self):
-        primary = wait_ready(self.cluster)
-        with Clients(self.cluster, patience=5.0) as clients:
-            clients.wait_rows(5, primary)
-            self.cluster.lose_host(primary)
-            successor = self.cluster.wait_primary(primary)
-            clients.wait_rows(5, successor)
-        self.assertEqual(clients.lost(successor), [])
-
     def test_a_node_joins_by_the_second_network(self):
         _, _, third = self.set_up([FIRST, SECOND], [FIRST, FIRST, SECOND])
 
@@ -60,7 +50,7 @@ class Networks(Scenario):
             return client.address_in(SECOND if server is third else FIRST)
         self.wait_admitted(source_of)
         self.wait_logins(source_of)
-        self.assert_failover()
+        self.cluster.assert_failover()
 
     def test_a_later_node_joins_by_ipv6(self):
         self.set_up([FIRST, IPV6], [FIRST, FIRST, FIRST])
@@ -71,7 +61,7 @@ class Networks(Scenario):
             return client.address_in(IPV6 if server is fourth else FIRST)
         self.wait_admitted(source_of)
         self.wait_logins(source_of)
-        self.assert_failover()
+        self.cluster.assert_failover()
 
     def test_routes_change_on_all_hosts(self):
         self.set_up([FIRST], [FIRST, FIRST, FIRST])
@@ -94,7 +84,7 @@ class Networks(Scenario):
             if node is not primary:
                 self.cluster.end_agents(node)
                 self.cluster.start_agents(node)
-        self.assert_failover()
+        self.cluster.assert_failover()
 
 
 if __name__ == "__main__":
