@@ -46,7 +46,7 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set)
+            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
                 ((++i < COMP_CWORD)) || continue
                 [[ $word == -c || $word == --config ]] && config=--config=${COMP_WORDS[i]/#\~/$HOME}
@@ -66,7 +66,7 @@ _pgcm() {
         --method) _pgcm_offer "$cur" < <(printf '%s\n' auto rewind basebackup pgbackrest barman); return ;;
         --durability) _pgcm_offer "$cur" < <(printf '%s\n' auto strict relaxed async); return ;;
         --to) [[ $command == upgrade ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
-        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position) return ;;
+        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --addresses | --position) return ;;
         --dbname | --user | --bind | --database | --at | --set | --http-port | --etcd) return ;;
     esac
 
@@ -74,7 +74,7 @@ _pgcm() {
         case $command in
             init) flags="--cluster --http-port --address --name --pgdata --adopt --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file -n --dry-run -y --yes" ;;
             join) flags="--address --name --pgdata -n --dry-run" ;;
-            alter) flags="-n --dry-run" ;;
+            alter) flags="--addresses -n --dry-run" ;;
             remove | rebuild | recover) flags="-n --dry-run -y --yes" ;;
             restart) flags="--rolling --pending -n --dry-run -y --yes" ;;
             settings) flags="--restart -n --dry-run -y --yes" ;;

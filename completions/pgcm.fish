@@ -9,7 +9,7 @@ function __pgcm_words
             continue
         end
         switch $token
-            case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --pgdata --durability --position \
+            case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --addresses --pgdata --durability --position \
                 --format --dbname --user --bind --output --dir --database --at --bin-dir --set -I --instance --http-port --http-config \
                 --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file
                 set value yes
@@ -201,4 +201,5 @@ complete -c pgcm -n '__pgcm_at pooler remove' -a '(__pgcm_nodes poolers postgres
 complete -c pgcm -n '__pgcm_needs_part hba' -a list -d 'Print the entries of each node'
 complete -c pgcm -n '__pgcm_needs_part hba' -a add -d 'Add an entry on all nodes'
 complete -c pgcm -n '__pgcm_needs_part hba' -a remove -d 'Remove an entry on all nodes'
+complete -c pgcm -n '__pgcm_at alter' -l addresses -x -d 'New addresses of nodes, without a primary'
 complete -c pgcm -n '__pgcm_at hba add' -l position -x -d 'Place among the cluster entries'

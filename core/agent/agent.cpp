@@ -282,6 +282,7 @@ asio::awaitable<void> Agent::keep_host_current() {
         const auto& now = host_.latest();
         if (before.looked_at != now.looked_at || before.network != now.network || got_on) learn(failover::HostSeen{});
         check_for_resume();
+        check_for_moves();
         if (stopping_) co_return;
         host_tick_.expires_after(scans_.until_next(around_.clock.now()));
         boost::system::error_code ignored;
@@ -374,6 +375,7 @@ void Agent::stop() {
     poolers_.stop();
     observer_.prober().stop();
     abandon_.emit(asio::cancellation_type::terminal);
+    cancel_move_check_.emit(asio::cancellation_type::terminal);
     tick_.cancel();
     again_.cancel();
     host_tick_.cancel();

@@ -9,6 +9,7 @@
 #include "agent/journal_writer.hpp"
 #include "agent/lease_executor.hpp"
 #include "agent/local_node.hpp"
+#include "agent/move_check.hpp"
 #include "agent/publish.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
@@ -67,6 +68,9 @@ class Agent {
     void keep_members(const config::Members& members);
     void check_for_proposed_witness();
     asio::awaitable<void> test_witness_login(config::Witness witness);
+    void check_for_moves();
+    void follow_moves(const config::StoredMembership& stored, const config::Moves& moves);
+    void record_verified_moves(const std::vector<MoveCheck>& checks);
     void schedule(std::optional<BootTime> at);
     asio::awaitable<void> keep_host_current();
     void check_for_resume();
@@ -130,6 +134,10 @@ class Agent {
     asio::steady_timer again_;
     asio::steady_timer host_tick_;
     asio::cancellation_signal abandon_;
+    asio::cancellation_signal cancel_move_check_;
+    BootTime moves_due_at_{};
+    std::map<NodeName, std::string> move_messages_;  // as last logged
+    bool checks_moves_ = false;
     std::optional<WallTime> resumed_;   // the pause that `pgcm resume` ended on this host
     std::vector<Action> told_dry_run_;  // what a dry run has told that it would do
     bool resume_marker_failed_ = false;

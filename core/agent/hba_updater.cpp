@@ -134,6 +134,7 @@ asio::awaitable<void> HbaUpdater::update() {
         for (const auto& source : member_sources_)
             if (source.first == node.name.str() && block.hosts.insert(source).second)
                 changes += record_address_sql(node, source.second);
+    block.hosts.insert(new_hosts_.begin(), new_hosts_.end());
 
     // Each new membership starts a new updater. A removed node must log in once more to learn of its removal.
     const auto grace_period = std::max<milliseconds>(10s, 5 * config_.policy.scan_period);
@@ -154,7 +155,9 @@ void HbaUpdater::collect_source_addresses() {
 }
 
 asio::awaitable<bool> HbaUpdater::apply(HbaBlock block) {
-    const auto rewrite = [block, hosts = member_hosts(config_)]() -> Result<std::string> {
+    auto hosts = member_hosts(config_);
+    hosts.insert(new_hosts_.begin(), new_hosts_.end());
+    const auto rewrite = [block, hosts]() -> Result<std::string> {
         const auto reload = rewrite_hba_file(block);
         if (!reload) return fail(reload.error());
         return nlohmann::json{{"reload", *reload}, {"peers", resolve_peers(hosts, block.local_node)}}.dump();

@@ -20,6 +20,8 @@ class HbaUpdater {
 
     void start();  // needs a local node
     void stop();
+    // Also these hosts, to which members are moving.
+    void admit(NodeHosts hosts) { new_hosts_ = std::move(hosts); }
     // From which this host connects to the other members.
     const std::set<std::string>& source_addresses() const { return source_addresses_; }
 
@@ -50,6 +52,7 @@ class HbaUpdater {
     BootTime started_at_, applied_at_{};
     HbaBlock applied_;
     NodeHosts peer_addresses_;  // of the other members, as last resolved
+    NodeHosts new_hosts_;
     std::set<std::string> source_addresses_;
     NodeHosts member_sources_;  // of all members; they stay admitted while a member's agent is out of reach
     std::string last_warning_;

@@ -9,6 +9,7 @@
 #include "commands/member_versions.hpp"
 #include "commands/witness.hpp"
 #include "config/etcd.hpp"
+#include "config/moves.hpp"
 #include "config/transition.hpp"
 #include "etcd/setup.hpp"
 #include "failover/membership/change.hpp"
@@ -175,6 +176,11 @@ class MembersCommand {
         }
         if (!members) co_return fail(members.error());
         auto config = configuration_with(config_, *members);
+        if (!config) co_return fail(config.error());
+
+        // The next version stores the addresses that this host has verified.
+        members = config::with_verified_moves(*members, *config, config::read_moves(config_.state_dir));
+        config = configuration_with(config_, *members);
         if (!config) co_return fail(config.error());
 
         stored_ = std::move(*members);

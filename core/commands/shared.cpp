@@ -37,7 +37,11 @@ tl::unexpected<Error> many_primaries() {
 
 tl::unexpected<Error> no_primary(const View& view, std::string hint) {
     if (auto error = failed_login(view)) return fail(std::move(*error));
-    if (!failover::reaches_majority(view)) hint += "; if the unreachable hosts are lost for good, run `pgcm recover`";
+    if (!failover::reaches_majority(view)) {
+        if (const auto* local = view.local_node(); local != nullptr && local->reach == Reach::accepting)
+            hint += "; if the hosts have new addresses, run `pgcm alter --addresses NODE=HOST...` on each";
+        hint += "; if the unreachable hosts are lost for good, run `pgcm recover`";
+    }
     return fail(ErrorCode::refused, "no primary accepts connections (no_primary)", std::move(hint));
 }
 

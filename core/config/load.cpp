@@ -4,6 +4,7 @@
 
 #include "config/cluster_keys.hpp"
 #include "config/etcd.hpp"
+#include "config/moves.hpp"
 #include "config/sources.hpp"
 #include "config/transition.hpp"
 #include "config/upgraded_paths.hpp"
@@ -76,7 +77,10 @@ Result<Config> load(const std::string& path, const HostIdentity& around, const s
     if (!file) return fail(file.error());
     const auto place = without_members(file->text, path);
     const auto members = told ? told : kept_members(place.state_dir, place.cluster);
-    return parse(file->text, path, around, file->others_may_read, members).and_then(with_upgraded_paths);
+    auto config = parse(file->text, path, around, file->others_may_read, members);
+    if (const auto moves = config && members ? read_moves(place.state_dir) : Moves{}; !moves.empty())
+        config = parse(file->text, path, around, file->others_may_read, with_verified_moves(*members, *config, moves));
+    return std::move(config).and_then(with_upgraded_paths);
 }
 
 Result<Config> parse(std::string_view toml, std::string_view path, const HostIdentity& around, bool others_may_read,

@@ -43,6 +43,11 @@ class OverrideFinder {
         const auto add_witness = fmt::format("run: pgcm witness add {} CONNINFO", shell_quoted(name.str()));
 
         entry.index = is_node ? index_of(effective_.nodes, name) : index_of(effective_.witnesses, name);
+        if (entry.index && is_node && key == "conninfo")
+            return compare(entry, " for " + toml_string(name.str()),
+                           fmt::format("correct the file, or run: pgcm alter {} conninfo=VALUE; if the hosts have new "
+                                       "addresses, run on each: pgcm alter --addresses NODE=HOST...",
+                                       shell_quoted(name.str())));
         if (entry.index)
             return compare(
                 entry, " for " + toml_string(name.str()),
