@@ -49,7 +49,9 @@ class NewAddresses(Scenario):
         return [step["state"] for step in output.expect(0).json["steps"]]
 
     def hosts_in_use(self, node):
-        return {seen["name"]: seen["host"] for seen in self.cluster.pgcm(node, "probe", "--json").json["nodes"]}
+        """For the other nodes."""
+        probed = self.cluster.pgcm(node, "probe", "--json").json["nodes"]
+        return {seen["node"]: seen["host"] for seen in probed if seen["node"] != node.name}
 
     def assert_stored(self, *nodes):
         for node in nodes:
@@ -107,8 +109,8 @@ class NewAddresses(Scenario):
         self.alter(second, p1=first.host, p2=second.host).expect(0)
         until("p1's agent refuses", lambda: "p3 is not used: it leads to the server of another node" in first.log())
         self.assert_stored(first, second)
-        for node in (first, second):
-            self.assertEqual(self.hosts_in_use(node), {"p1": first.host, "p2": second.host, "p3": old["p3"]})
+        for node, other in ((first, second), (second, first)):
+            self.assertEqual(self.hosts_in_use(node), {other.name: other.host, "p3": old["p3"]})
 
         # The last host comes much later.
         self.boot(third, SECOND, 33)
@@ -118,15 +120,17 @@ class NewAddresses(Scenario):
         self.assert_fails_over()
 
     def test_another_cluster_is_never_used(self):
-        """It has the same name and passwords, admits everybody, and has a node of the same name."""
+        """It has the same name, admits everybody, and has a node of the same name."""
         first, second, _ = self.cluster
         old = self.hosts_in_use(first)
         self.boot(first, SECOND)
         foreign = self.cluster.add_node(SECOND)
         foreign.add_address(SECOND)
         foreign.options[1] = second.name
+        passfile = self.cluster.dir / ".pgpass"  # which all hosts share
+        passwords = passfile.read_text()
         self.cluster.init(foreign)
-        self.cluster.start_agents(foreign)
+        passfile.write_text(passwords)
         self.cluster.forget(foreign)
         hba = foreign.data / "pg_hba.conf"
         hba.write_text("host all pgcm all trust\n" + hba.read_text())
@@ -147,11 +151,10 @@ class NewAddresses(Scenario):
         # Alone, p2's new address would be p3's too.
         self.assertEqual(self.states(self.alter(first, p2=second.host))[0], "skipped")
         time.sleep(SEVERAL_CHECKS)
-        self.assertEqual(len(set(self.hosts_in_use(first).values())), 3)
+        self.assertEqual(len(set(self.hosts_in_use(first).values())), 2)
 
         for node in self.cluster:
-            self.alter(node, "--timeout", "20s")
-        self.alter(first).expect(0)
+            self.alter(node).expect(0)
         self.assert_stored(*self.cluster)
         self.assert_fails_over()
 
