@@ -11,6 +11,7 @@
 #include "agent/local_node.hpp"
 #include "agent/move_check.hpp"
 #include "agent/publish.hpp"
+#include "agent/slot_keeper.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
 #include "os/lock.hpp"
@@ -92,8 +93,7 @@ class Agent {
     asio::awaitable<void> tell_dry_run(std::vector<Action> actions, View view);
     asio::awaitable<void> finish(View view);
     bool may_stop_when_idle() const;
-    std::vector<std::string> expire_leftover_slots(const View& view);
-    asio::awaitable<void> drop_slots(std::vector<std::string> slots);
+    void keep_slots(const View& view);
     Alerts own_alerts() const;
     Alerts alerts_to_report(const View& view);
     bool local_accepts() const;
@@ -126,10 +126,10 @@ class Agent {
     std::map<std::string, std::optional<Alert>> standing_;  // alerts, and reasons without one, of that turn
     AlertFilter alert_filter_;
     std::optional<HostChecks> host_checks_;  // empty where nothing is acted on
-    std::map<std::string, BootTime> slot_idle_since_;
-    std::optional<BootTime> committed_at_;  // when a primary was last seen able to commit
-    std::optional<NodeName> lost_primary_;  // until a primary can commit again
-    ScanSchedule scans_{};                  // of all that it does every scan_period
+    std::optional<SlotKeeper> slot_keeper_;  // empty unless it acts, and stays for longer than one turn
+    std::optional<BootTime> committed_at_;   // when a primary was last seen able to commit
+    std::optional<NodeName> lost_primary_;   // until a primary can commit again
+    ScanSchedule scans_{};                   // of all that it does every scan_period
     asio::steady_timer tick_;
     asio::steady_timer again_;
     asio::steady_timer host_tick_;

@@ -28,6 +28,13 @@ void Agent::begin(const failover::Output& output) {
         else
             unblocker.stop();
         warm_up_for_switchover(*output.turn);
+        local_node_->archive_keeper().observe(*output.turn, config_.policy);
+
+        // A login takes six round trips, so a candidate logs in to the voters while it waits for promises.
+        const auto& state = output.turn->state;
+        const auto& promise = output.turn->decision.says.promise;
+        if (lease_executor_ && promise && promise->to == config_.local && state.last_primary && !state.operation)
+            lease_executor_->warm_up(*state.last_primary);
     }
 
     if (options_.dry_run && output.turn) begin_dry_run(output.turn->decision.actions);
@@ -38,10 +45,11 @@ void Agent::begin(const failover::Output& output) {
     } else if (options_.acts && unfinished_ && !at_work_ && output.turn && around_.clock.now() >= finish_from_ &&
                failover_.has_come_through(output.turn->view)) {
         begin_work(finish(output.turn->view));
-    } else if (options_.for_real() && !at_work_ && output.turn) {
-        auto slots = expire_leftover_slots(output.turn->view);
-        if (!slots.empty()) begin_work(drop_slots(std::move(slots)));
+    } else if (options_.for_real() && !at_work_ && output.turn && local_node_->archive_keeper().has_work()) {
+        if (!operation_lock_ || operation_lock_->try_lock("watch"))
+            begin_work(local_node_->archive_keeper().work(local_node_->site(observer_.resolver()), around_.log));
     }
+    if (options_.for_real() && !options_.once && output.turn) keep_slots(output.turn->view);
 }
 
 // The target of a switchover opens the sessions of its promotion while the old primary still runs.

@@ -1,49 +1,37 @@
-// Drops pgcm's replication slots that were left on the local standby, where they would retain WAL for ever.
-#include <fmt/ranges.h>
+// When the agent lets its SlotKeeper change the local server's replication slots.
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
 
 #include "agent/agent.hpp"
 #include "failover/manual_checks.hpp"
-#include "server/server_connection.hpp"
 
 namespace pgcm::agent {
-namespace {
 
-bool is_leftover_slot(const std::string& slot, const config::Config& config) {
-    for (const auto& node : config.nodes)
-        if (slot_name(config.server.slot, node.name) == slot) return node.follows != config.local->str();
-    // Of a removed node. With another prefix it cannot be told from the site's own slots.
-    return config.server.slot.starts_with("pgcm_") && slot.starts_with("pgcm_");
-}
-
-}  // namespace
-
-// Only after follow_check_after: a switchover, an election and a join create slots shortly before they use them.
-std::vector<std::string> Agent::expire_leftover_slots(const View& view) {
-    const auto before = std::exchange(slot_idle_since_, {});
-    if (!failover_.has_come_through(view) || failover::paused(view, failover_.state())) return {};
-
-    std::vector<std::string> expired;
-    for (const auto& slot : view.local_node()->idle_slots) {
-        if (!is_leftover_slot(slot, config_)) continue;
-        const auto since = before.contains(slot) ? before.at(slot) : view.at;
-        if (view.at >= since + config_.policy.follow_check_after)
-            expired.push_back(slot);
-        else
-            slot_idle_since_[slot] = since;
+void Agent::keep_slots(const View& view) {
+    if (!slot_keeper_) {
+        slot_keeper_.emplace(config_, around_.clock, around_.disk, poster_.post(), around_.log);
+        local_node_->leave_peer_slots_to_agent();
     }
-    return expired;
-}
 
-asio::awaitable<void> Agent::drop_slots(std::vector<std::string> slots) {
-    server::ServerConnection local{io_.get_executor(), observer_.resolver(),
-                                   config_.reach(*config_.find(*config_.local)), "the local server",
-                                   config_.policy.probe_timeout};
-    const auto text = fmt::format("drop the inactive replication slots {}", fmt::join(slots, ", "));
-    const auto dropped = co_await server::drop_idle_slots(local, std::move(slots));
-    if (dropped)
-        around_.log.say(Level::info, "operation", text + "; " + *dropped);
-    else
-        around_.log.say(Level::warning, "operation", "could not " + text + ": " + dropped.error().what);
+    // Slots advance during a pause or a long operation too, or their WAL would fill the disk.
+    const bool is_settled = !at_work_ && failover_.has_come_through(view) && !failover::paused(view, failover_.state());
+    auto allowed = is_settled ? SlotChanges::all : SlotChanges::advance;
+    // A slot that is being advanced rejects its consumer, which in a switchover is a standby that commits wait for.
+    const auto is_handing_over = [&](const Observation& node) {
+        return node.switchover && stands(*node.switchover, view);
+    };
+    if (std::ranges::any_of(view.nodes, is_handing_over)) allowed = SlotChanges::none;
+
+    auto steps = slot_keeper_->take_due_steps(view, allowed);
+    if (steps.empty()) return;
+
+    ++working_;
+    asio::co_spawn(io_, slot_keeper_->execute(std::move(steps), observer_.resolver(), &stopping_),
+                   [this](const std::exception_ptr& bug) {
+                       --working_;
+                       if (bug && !stopping_) std::rethrow_exception(bug);
+                       if (may_stop_when_idle()) stop();
+                   });
 }
 
 }  // namespace pgcm::agent

@@ -63,9 +63,13 @@ class LocalExecutor final : public ActionExecutor {
             case ActionKind::follow: {
                 server::FollowRequest request{*action.node, reach(*action.node), local_node_.own_slot(),
                                               local_node_.peer_slots(false), false};
+                const auto* there = view.find(*action.node);
+                if (there != nullptr) {
+                    request.slot_exists = std::ranges::count(there->idle_slots, request.slot) > 0;
+                    request.round_trip = to_ms(there->took);
+                }
                 if (action.value == failover::has_no_less)
                     co_return told(co_await server::turn_to(site, std::move(request)));
-                const auto* there = view.find(*action.node);
                 request.of_candidate = there != nullptr && accepts_as(Role::standby, *there);
                 const auto* before = upstream_of(*view.find(site.node), config_.policy);
                 if (config_.policy.find_copy(site.node) != nullptr) {
@@ -397,6 +401,9 @@ std::string LocalNode::own_slot() const {
 }
 
 std::vector<std::string> LocalNode::peer_slots(bool as_primary) const {
+    // A slot that is dropped and created again has lost the WAL of a node that is down.
+    if (!as_primary && agent_keeps_slots_) return {};
+
     std::vector<std::string> slots;
     for (const auto& node : config_.nodes) {
         const bool follows_us = node.follows == config_.local->str();
@@ -409,9 +416,11 @@ std::vector<std::string> LocalNode::peer_slots(bool as_primary) const {
 
 server::Site LocalNode::site(postgres::Resolver& resolver) {
     const auto& node = own_node(config_);
-    return {
+    server::Site site{
         node.name, server_, resolver, config_.reach(node), config_.command_timeout, config_.policy.follow_check_after,
         progress_, dry_run_};
+    archive_keeper_.equip(site);
+    return site;
 }
 
 std::unique_ptr<ActionExecutor> LocalNode::action_executor(postgres::Resolver& resolver) {

@@ -1,6 +1,7 @@
 #pragma once
 // The local node, made from the configuration, and what carries out decisions on it: for the agent and for commands.
 
+#include "agent/archive_keeper.hpp"
 #include "agent/pooler/keeper.hpp"
 #include "agent/replay_unblocker.hpp"
 #include "agent/warm_connection.hpp"
@@ -61,21 +62,25 @@ class LocalNode {
     const config::Config& config() const { return config_; }
     server::DataDirectory& data() { return data_; }
     ReplayUnblocker& replay_unblocker() { return replay_unblocker_; }
+    ArchiveKeeper& archive_keeper() { return archive_keeper_; }
     WarmConnection& warm_connection() { return warm_connection_; }
     // The local node's own slot on a primary. And those of other nodes: as primary it has them here, as standby it
-    // drops them.
+    // drops them, unless an agent keeps advancing them.
     std::string own_slot() const;
     std::vector<std::string> peer_slots(bool as_primary) const;
+    void leave_peer_slots_to_agent() { agent_keeps_slots_ = true; }
     // For a rejoin; empty: no votes are counted here.
     std::optional<server::RebuildLock> rebuild_lock(std::function<bool()> spares_vote) const;
 
   private:
     const config::Config& config_;
     bool dry_run_;
+    bool agent_keeps_slots_ = false;
     Progress progress_;
     server::DataDirectory data_;
     server::LocalServer server_;
     ReplayUnblocker replay_unblocker_;
+    ArchiveKeeper archive_keeper_;
     WarmConnection warm_connection_;
 };
 

@@ -130,7 +130,8 @@ std::string look(const VoterTerms& terms) {
         "(extract(epoch FROM clock_timestamp()) * 1000000)::int8 AS clock, "
         "(SELECT max(k.key) FROM k JOIN h USING (pid) WHERE k.classid = '{}') AS told, "
         "(SELECT pid FROM h WHERE NOT mine) AS holder_pid, (SELECT state_change::text FROM h WHERE NOT mine) AS since, "
-        "split_part(coalesce(({}), ({})), ' ', 1) AS members",
+        "split_part(coalesce(({}), ({})), ' ', 1) AS members, "
+        "date_part('epoch', pg_postmaster_start_time()) AS server",
         locks_sql(terms), oid_of(keys.lease_class), postgres::lease_object, oid_of(keys.term_class),
         oid_of(keys.favour_class), oid_of(postgres::favour_key(terms.self)), oid_of(keys.term_class),
         oid_of(keys.told_class), postgres::read_setting(postgres::members_setting),
@@ -237,12 +238,24 @@ void Voter::watch_silence(const postgres::Table& table) {
         silent_ = SilentSession{*row[7], *row[8], clock_.now()};
 }
 
+// The last column identifies the server.
+Result<void> Voter::reserve_server(const postgres::Table& look) {
+    const auto server = look.rows.front().back().value_or("");
+    is_duplicate_ = !terms_.servers->reserve(server, this, clock_.now(), terms_.ttl);
+    if (!is_duplicate_) return {};
+
+    session_.close();
+    return fail("its address leads to the server of another voter", "pgcm alter --addresses NODE=HOST...");
+}
+
 milliseconds Voter::left(BootTime give_up_at) const {
     return std::max(to_ms(give_up_at - clock_.now()), milliseconds{1});
 }
 
 // A renewal that has nothing new to tell is asked with the same words each time, and its server plans them once.
 std::string Voter::statement(const failover::VoterQuestion& ask) {
+    // Taking the lock would end the session of the voter that this server belongs to.
+    if (is_duplicate_ && !terms_.looks_only) return look_;
     if (terms_.looks_only) return "SELECT pg_is_in_recovery();" + look_;
     const bool ends_silent = silent_ && clock_.now() - silent_->first_seen >= terms_.ttl;
     const bool tells = ask.tell || ask.term > promised_;
@@ -275,6 +288,7 @@ asio::awaitable<Result<failover::VoterAnswer>> Voter::ask(failover::VoterQuestio
         co_return fail(postgres::to_error(tables.error(), "no answer"));
     }
     if (tables->empty() || tables->back().rows.empty()) co_return fail("could not parse the voter's response");
+    if (auto reserved = reserve_server(tables->back()); !reserved) co_return fail(reserved.error());
     watch_silence(tables->back());
     auto answer = read_answer(tables->back(), terms_);
     if (answer && answer->held) promised_ = answer->promised;

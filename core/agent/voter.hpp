@@ -2,6 +2,7 @@
 // One voter's lock through a session of its own: what quorum_lease.hpp asks becomes SQL, and back. The lock lives and
 // dies with the session. Works on PostgreSQL 12 to 18, on hot standbys, and for a role without any grant.
 
+#include "agent/voter_servers.hpp"
 #include "failover/quorum_lease.hpp"
 #include "postgres/lock_keys.hpp"
 #include "postgres/session.hpp"
@@ -19,6 +20,7 @@ struct VoterTerms {
     milliseconds idle{1000};        // idle_session_timeout, 14 and later
     milliseconds ttl{10000};
     bool looks_only = false;  // of a dry run: nothing is taken, ended or promised
+    std::shared_ptr<VoterServers> servers = std::make_shared<VoterServers>();  // shared by the copies
 };
 
 // A session of an agent that fell silent, as 12 and 13 keep it: ended by a candidate that saw it so for a ttl.
@@ -64,6 +66,7 @@ class Voter : public VoterLink {
     std::string idle_limit_sql() const;
     std::string statement(const failover::VoterQuestion& ask);
     milliseconds left(BootTime give_up_at) const;
+    Result<void> reserve_server(const postgres::Table& look);
     void watch_silence(const postgres::Table& table);
 
     const Clock& clock_;
@@ -73,6 +76,7 @@ class Voter : public VoterLink {
     postgres::Session session_;
     std::optional<SilentSession> silent_;
     bool ends_by_itself_ = false;  // idle_session_timeout is set
+    bool is_duplicate_ = false;    // its server has answered for another voter
     Term promised_ = 0;            // by this session, as its last answer told
 };
 

@@ -56,6 +56,7 @@ class Command {
         const auto began = clock_.now();
         note(EventState::begins, began, answer_.action);
         const bool has_agent = has_session(*answer_.view.local_node(), agent_session(*config_.local));
+        if (has_agent) local_node_.leave_peer_slots_to_agent();
         auto report = co_await act(*to);
         if (report && needs_lease() && has_agent && !request_.dry_run) {
             const auto kept = co_await verify_lease();

@@ -80,8 +80,13 @@ class SwitchoverCommand {
             answer_.report.steps.push_back(step_of("slots", what, StepState::skipped, output::words(alert)));
         };
         if (const auto alert = failover::assess_logical_slots(answer_.view, to_)) leave(*alert);
+        const auto is_on_target = [&](const Alert& alert) {
+            return std::ranges::any_of(answer_.view.find(to_)->slots, [&](const Slot& slot) {
+                return slot.physical && std::ranges::count(alert.facts, Fact{"slot", slot.name}) > 0;
+            });
+        };
         for (const auto& alert : failover::assess(answer_.view, config_.policy)) {
-            if (alert.code == AlertCode::slot_retains_wal) leave(alert);
+            if (alert.code == AlertCode::slot_retains_wal && !is_on_target(alert)) leave(alert);
             if (alert.code == AlertCode::hba_differs && alert.node == to_)
                 answer_.report.steps.push_back(
                     step_of("pg_hba", "copy pg_hba.conf to " + to_.str(), StepState::skipped, output::words(alert)));

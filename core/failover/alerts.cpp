@@ -11,6 +11,7 @@
 #include "failover/readiness.hpp"
 #include "failover/rules.hpp"
 #include "failover/sync_names.hpp"
+#include "model/slot_copies.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -222,6 +223,7 @@ class Assessment {
 
     void inventory(const Observation& node) {
         for (const auto& slot : node.inventory->slots.value_or(std::vector<Slot>{})) {
+            if (is_current_slot_copy(slot, node, view_, policy_, limits_.retained_bytes)) continue;
             if (slot.wal_status == "lost")
                 raise(AlertCode::slot_lost, Severity::warning, node.node, {{"slot", slot.name}});
             else if (const bool much = slot.retained_bytes.value_or(0) > limits_.retained_bytes;

@@ -9,6 +9,7 @@
 #include "failover/proxy_vote.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
+#include "model/agent_status.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -104,10 +105,11 @@ std::optional<Timeline> promoted_since(const DecisionContext& context) {
 }
 
 // All other nodes are seen to be paused, so that none of them can come to lead beside this primary. One that is out of
-// reach may have been cut off before the pause, and know nothing of it.
+// reach may have been cut off before the pause, and know nothing of it. A catalog still has the pause after
+// `pgcm resume` has ended it through the agents.
 bool others_are_paused(const DecisionContext& context) {
     const auto pause = pause_of(context.view, context.state.pause);
-    return pause && holds(*pause, context.view) &&
+    return pause && holds(*pause, context.view) && !any_agent_reports_resumed(*pause, context.view) &&
            std::ranges::all_of(context.view.nodes, [&](const Observation& node) {
                return node.node == context.local.node || (node.reach == Reach::accepting && node.pause == pause);
            });

@@ -22,6 +22,11 @@ milliseconds time_per_rank(const Policy& policy) {
     return 200ms * std::max<std::int64_t>(std::ssize(policy.nodes) / 2, 1);
 }
 
+// At least one round trip to that node. A probe that took longer included a login, or waited for a busy server.
+milliseconds round_trip_to(const Observation* node) {
+    return node == nullptr ? 0ms : std::min<milliseconds>(to_ms(node->took), 400ms);
+}
+
 // It was asked to promote its server, which may still do so: until then it cannot promise that somebody else leads.
 bool may_be_promoted_yet(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
@@ -125,8 +130,10 @@ std::optional<Asked> best_asking(const DecisionContext& context) {
 // ask in turn would take the promises from each other for ever.
 bool leaves_it_to_candidate(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    constexpr milliseconds patience = 2s;
-    if (!state.promise || !state.promised_at || view.at >= *state.promised_at + patience) return false;
+    if (!state.promise) return false;
+    // This node's turn, the candidate's votes and the news of its promotion take about ten round trips.
+    const auto patience = 2s + 10 * round_trip_to(view.find(state.promise->to));
+    if (!state.promised_at || view.at >= *state.promised_at + patience) return false;
     const auto word = word_of(state.promise->to, view, policy);
     if (!word || word->promise != state.promise) return false;
     context.say(Rule::promises_to_candidate, state.promise->to, {{"term", std::int64_t{state.promise->term}}});
@@ -196,7 +203,8 @@ bool may_ask_now(DecisionContext& context, const Election& election, BootTime lo
         position(local) != position(*best))
         return false;
     if (better_candidate_asks(context, election, *own->rank)) return false;
-    const auto until = lost_at + *own->rank * time_per_rank(policy);
+    // The better one probes the others first, and its request takes another two round trips to arrive.
+    const auto until = lost_at + *own->rank * (time_per_rank(policy) + 3 * round_trip_to(best));
     if (view.at >= until) return true;
     context.wait(Rule::rank_waits, until, {{"rank", *own->rank}});
     return false;

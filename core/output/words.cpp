@@ -258,7 +258,8 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "{primary_timeline}][, begun by another promotion, {promotion}]; run `pgcm demote` there to rebuild it"},
     {AlertCode::lease_no_majority,
      "too few voters can vote[: {within_reach}][ of {voters}][, {needed} needed], so no node can acquire the lease; "
-     "start the missing nodes and witnesses, or run `pgcm recover` if they are lost for good"},
+     "start the missing nodes and witnesses, run `pgcm alter --addresses` on each host if they have new addresses, or "
+     "run `pgcm recover` if they are lost for good"},
     {AlertCode::lease_stranger,
      "a foreign session[ ({session})] holds the advisory lock of the lease on {node|a voter}, which therefore cannot "
      "vote; end it with pg_terminate_backend(), and give pgcm a database of its own (cluster.dbname)"},

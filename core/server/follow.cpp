@@ -70,8 +70,9 @@ class Follow {
   private:
     milliseconds patience() const { return request_.relays ? site_.follow_check_after : 0ms; }
 
-    // After a power loss of this host, its old walsender holds the slot until the connection times out. It is older
-    // than the local server. Ages are compared, because the clocks may differ. The role may lack the privileges.
+    // After a power loss of this host or an outage of its link, its old walsender holds the slot until the connection
+    // times out. It is older than the local server, or that has no upstream any more. Ages are compared, because the
+    // clocks may differ. The role may lack the privileges.
     asio::awaitable<void> end_stale_walsender() {
         const auto quoted = [](const auto& value) { return postgres::Session::quote_literal(value.value_or("0")); };
         std::string sql =
@@ -81,10 +82,12 @@ class Follow {
         const auto holder = co_await primary_.ask(std::move(sql));
         if (!holder || holder->rows.empty()) co_return;
 
-        sql = "SELECT extract(epoch FROM clock_timestamp() - pg_postmaster_start_time()) < " +
-              quoted(holder->rows[0].at(1));
-        const auto is_older = co_await local_.ask(std::move(sql));
-        if (!is_older || is_older->single() != "t") co_return;
+        sql =
+            "SELECT current_setting('primary_conninfo') = ''"
+            " OR extract(epoch FROM clock_timestamp() - pg_postmaster_start_time()) < " +
+            quoted(holder->rows[0].at(1));
+        const auto is_stale = co_await local_.ask(std::move(sql));
+        if (!is_stale || is_stale->single() != "t") co_return;
 
         sql = "SELECT pg_terminate_backend(" + quoted(holder->rows[0].at(0)) + ")";
         (void)co_await primary_.ask(std::move(sql));

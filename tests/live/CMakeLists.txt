@@ -22,14 +22,19 @@ endfunction()
 pgcm_live_files(default quickstart defaults bootstrap_schema)
 set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pgcm
 
-set(production repair stuck_server archive blocked_replay bootstrap forked_segment
+set(production applications archive blocked_replay bootstrap forked_segment
     readiness second_primary settings site_settings slot_names
     slow_archive slow_rejoin smart_shutdown stale_walsender standby_start
     switchover_cascade switchover_outage wal_consumers)
 pgcm_live_files(production ${production})
 pgcm_live_files(production state_directory NEEDS root)
 
-set(membership admin cluster_config init_durability membership_change old_promises recover witness)
+set(liveness old_promises repair resume slot_copies stuck_server)
+pgcm_live_files(liveness ${liveness})
+pgcm_live_files(liveness networks new_addresses own_files slow_network NEEDS root)
+pgcm_live_test(removal GROUP liveness NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
+
+set(membership admin cluster_config init_durability membership_change recover witness)
 pgcm_live_files(membership ${membership})
 pgcm_live_files(membership admin_hosts recover_hosts NEEDS hosts)
 set_tests_properties(live_admin_hosts PROPERTIES RUN_SERIAL TRUE)  # it builds the previous release
@@ -46,6 +51,7 @@ pgcm_planned_test(pooler root pooler)
 pgcm_planned_test(planned root planned)
 pgcm_planned_test(major_upgrade root major_upgrade Upgrade)
 pgcm_planned_test(major_upgrade_interrupted root major_upgrade Interrupted)
+pgcm_planned_test(removal_upgrade root removal Upgrade)
 pgcm_planned_test(planned_hosts hosts planned_hosts Routine)
 pgcm_planned_test(major_upgrade_hosts hosts planned_hosts Upgrade)
 pgcm_planned_test(manual_planned hosts manual_planned)
@@ -69,7 +75,8 @@ pgcm_fleets_test(from_patroni_two from_patroni TwoNodes NEEDS hosts)
 pgcm_fleets_test(from_patroni_three from_patroni ThreeNodes NEEDS hosts)
 
 # init and join take the first free port, which may be that of another test's stopped server.
-foreach(name defaults etcd_failover bootstrap_schema state_directory ${production} ${membership})
+foreach(name defaults etcd_failover bootstrap_schema state_directory own_files removal ${production} ${membership}
+    ${liveness})
     set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
 endforeach()
 

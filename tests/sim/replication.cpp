@@ -159,12 +159,19 @@ void World::recycle_wal(int node) {
     const auto behind = [&](int records) {
         return s.wal.size() - std::min(s.wal.size(), static_cast<std::size_t>(records));
     };
+    // The agent of a standby that streams keeps copies of the primary's slots.
+    const auto* primary = s.streams_from && server(*s.streams_from).primary ? &server(*s.streams_from) : nullptr;
+    const bool copies_slots = primary != nullptr && agents[static_cast<std::size_t>(node)]->runs();
+
     auto needed = behind(setting.wal_kept);
     for (std::size_t i = 0; i < s.slots.size(); ++i) {
         if (!s.slots[i] || std::cmp_equal(i, node) || std::cmp_greater_equal(i, nodes()))
             s.slot_at[i] = s.wal.size();
         else if (s.attached[i])
             s.slot_at[i] = s.flushed[i];
+        else if (copies_slots)
+            s.slot_at[i] = std::max(s.slot_at[i], std::min(primary->slot_at[i], s.replayed));
+        s.slots[i] = s.slots[i] || copies_slots;
         needed = std::min(needed, s.slot_at[i]);
     }
     s.oldest_kept = std::max({s.oldest_kept, needed, behind(3 * setting.wal_kept)});

@@ -187,7 +187,7 @@ Result<Survey> survey(const ServerFiles& place) {
     survey.mount_point = mount_point_inside(place);
     for (const auto* name : {"pg_rewind", "pg_basebackup"})
         if (!place.bin_dir.empty() && refusal(tool(place.bin_dir, name), to_run)) survey.missing.insert(name);
-    if (const auto use = use_of(parent_of(real_place(place.data_dir)))) survey.free_bytes = use->free_bytes;
+    if (const auto use = use_of(parent_of(clone_path(place)))) survey.free_bytes = use->free_bytes;
     if (survey.host.directory_role == DataDirectoryRole::unknown)
         return fail("could not inspect " + place.data_dir + ": " + survey.host.message);
     if (survey.host.directory_role == DataDirectoryRole::empty) return survey;
