@@ -122,7 +122,8 @@ class RecycledWalScenario(RepairScenario):
             self.primary.sql("CHECKPOINT", 30)
             end = self.primary.value("SELECT pg_current_wal_lsn()")
             for node in others:
-                until("the WAL is replayed", lambda: node.value(f"SELECT (pg_last_wal_replay_lsn() < '{end}') IS NOT TRUE"))
+                has_replayed = f"SELECT (pg_last_wal_replay_lsn() < '{end}') IS NOT TRUE"
+                until("the WAL is replayed", lambda: node.value(has_replayed))
                 node.sql("CHECKPOINT", 30)
 
 
@@ -154,7 +155,8 @@ class Standstill(RecycledWalScenario):
         self.boot_with_held_rewind(first)
         self.cluster.lose_host(second)
 
-        alert = until(lambda: f"the alert: {self.alerts(third)}", lambda: self.alerts(third).get("election_blocked"), 60)
+        alert = until(lambda: f"the alert: {self.alerts(third)}",
+                      lambda: self.alerts(third).get("election_blocked"), 60)
         self.assertIn(f"`pgcm promote --force` on {third.name}", alert["text"])
         self.held.release()
         self.assert_keeps_role(third, "standby", LEASE_TTL)
