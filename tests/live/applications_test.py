@@ -84,12 +84,19 @@ class Encodings(DefaultCluster):
 
 class BlockedCommit(DefaultCluster):
     def test_strict_mode_can_be_left_while_a_notify_waits(self):
-        self.cluster.pgcm(self.primary, "alter", self.standbys[1].name, "synchronous=false", seconds=120).expect(0)
-        self.cluster.lose_host(self.standbys[0])
-        commit = WaitingCommit(self.primary, "SELECT lo_create(0); NOTIFY orders")
-        self.cluster.pgcm(self.primary, "pause").expect(0)
-        self.cluster.pgcm(self.primary, "resume").expect(0)
-        self.cluster.pgcm(self.primary, "config", "set", "sync.strict=false", seconds=120).expect(0)
+        # The commit waits for one standby's replay, while the other one gives the change its majority.
+        awaited, other = self.standbys
+        self.cluster.pgcm(self.primary, "alter", other.name, "synchronous=false", seconds=120).expect(0)
+        until("one synchronous standby", lambda: other.name not in self.primary.value("SHOW synchronous_standby_names"))
+        awaited.sql("SELECT pg_wal_replay_pause()")
+        commit = WaitingCommit(self.primary,
+                               "SET synchronous_commit = remote_apply; SELECT lo_create(0); NOTIFY orders")
+        for command in ("pause", "resume"):
+            self.cluster.pgcm(self.primary, command, seconds=30).expect(0)
+        self.assertEqual(commit.result, "still waiting")
+
+        self.cluster.pgcm(self.primary, "config", "set", "sync.strict=false", seconds=50).expect(0)
+        awaited.sql("SELECT pg_wal_replay_resume()")
         self.assertEqual(commit.outcome(), "acknowledged")
 
 
