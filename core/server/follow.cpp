@@ -400,9 +400,11 @@ asio::awaitable<Result<Conninfo>> write_upstream(Site& site, ServerConnection& l
 }
 
 // Saves the login and the queries, about nine round trips, where the slot is known to exist.
-Detail provide_missing_slot(ServerConnection& upstream, const FollowRequest& request) {
-    if (request.slot.empty() || request.slot_exists) co_return "";
-    co_return co_await provide_slot(upstream, request.slot);
+Detail provide_missing_slot(ServerConnection& upstream, const FollowRequest& request, bool& finished) {
+    Result<std::string> slot;
+    if (!request.slot.empty() && !request.slot_exists) slot = co_await provide_slot(upstream, request.slot);
+    finished = true;
+    co_return slot;
 }
 
 // For the login of the WAL receiver: TCP, TLS and SCRAM take up to seven round trips. Nobody is promoted meanwhile.
@@ -410,15 +412,14 @@ milliseconds time_to_connect(const FollowRequest& request) {
     return std::min<milliseconds>(500ms + 8 * request.round_trip, 4s);
 }
 
-Detail turn(Site& site, ServerConnection& local, ServerConnection& candidate, const FollowRequest& request) {
-    using namespace asio::experimental::awaitable_operators;
-    // Both precede the reload: a walreceiver that finds no slot retries only after wal_retrieve_retry_interval.
-    auto provided = provide_missing_slot(candidate, request);
-    auto written = write_upstream(site, local, request);
-    const auto both = co_await (std::move(provided) && std::move(written));
-    const auto& slot = std::get<0>(both);
-    const auto& wanted = std::get<1>(both);
+Detail switch_stream(Site& site, ServerConnection& local, const FollowRequest& request, const bool& slot_provided) {
+    // A walreceiver that finds no slot has to log in again. It asks for the slot after seven round trips, and creating
+    // one takes nine, so on a slow network the reload need not wait for all of that.
+    const auto& clock = site.server.data().clock();
+    const auto reload_by = clock.now() + 100ms + 2 * request.round_trip;
+    const auto wanted = co_await write_upstream(site, local, request);
     if (!wanted) co_return fail(wanted.error());
+    while (!slot_provided && clock.now() < reload_by) co_await pause_for(brief_pause);
 
     // The candidate has all WAL of this standby and more. If it has removed some, follow() resumes the archive.
     const auto archive = co_await skip_archive(site, local);
@@ -426,12 +427,21 @@ Detail turn(Site& site, ServerConnection& local, ServerConnection& candidate, co
     const bool restarted = *archive == ArchiveOutcome::restarted;
 
     auto done = co_await reload(local.session(), site.command_timeout);
-    if (!slot) co_return slot;
     // The candidate is probably being restarted for the same reason.
     const auto patience = time_to_connect(request) + (restarted ? 2s : 0s);
     const auto address = wanted->addresses().front();
     if (done) done = co_await see_it_stream(site, local, address, patience);
     co_return with_detail(done, restarted ? std::string{describe(*archive)} : wanted->masked());
+}
+
+Detail turn(Site& site, ServerConnection& local, ServerConnection& candidate, const FollowRequest& request) {
+    using namespace asio::experimental::awaitable_operators;
+    bool slot_provided = false;
+    auto provided = provide_missing_slot(candidate, request, slot_provided);
+    auto switched = switch_stream(site, local, request, slot_provided);
+    const auto both = co_await (std::move(provided) && std::move(switched));
+    if (!std::get<0>(both)) co_return std::get<0>(both);
+    co_return std::get<1>(both);
 }
 
 }  // namespace
