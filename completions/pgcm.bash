@@ -65,8 +65,13 @@ _pgcm() {
         --color) _pgcm_offer "$cur" < <(printf '%s\n' auto always never); return ;;
         --method) _pgcm_offer "$cur" < <(printf '%s\n' auto rewind basebackup pgbackrest barman); return ;;
         --durability) _pgcm_offer "$cur" < <(printf '%s\n' auto strict relaxed async); return ;;
+        --addresses)
+            compopt -o nospace 2>/dev/null  # =HOST follows
+            _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config")
+            return
+            ;;
         --to) [[ $command == upgrade ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
-        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --addresses | --position) return ;;
+        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position) return ;;
         --dbname | --user | --bind | --database | --at | --set | --http-port | --etcd) return ;;
     esac
 

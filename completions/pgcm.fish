@@ -201,5 +201,5 @@ complete -c pgcm -n '__pgcm_at pooler remove' -a '(__pgcm_nodes poolers postgres
 complete -c pgcm -n '__pgcm_needs_part hba' -a list -d 'Print the entries of each node'
 complete -c pgcm -n '__pgcm_needs_part hba' -a add -d 'Add an entry on all nodes'
 complete -c pgcm -n '__pgcm_needs_part hba' -a remove -d 'Remove an entry on all nodes'
-complete -c pgcm -n '__pgcm_at alter' -l addresses -x -d 'New addresses of nodes, without a primary'
+complete -c pgcm -n '__pgcm_at alter' -l addresses -x -a '(__pgcm_nodes)' -d 'New addresses of nodes, without a primary'
 complete -c pgcm -n '__pgcm_at hba add' -l position -x -d 'Place among the cluster entries'
