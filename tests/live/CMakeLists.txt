@@ -31,7 +31,7 @@ pgcm_live_files(production state_directory NEEDS root)
 
 set(liveness old_promises repair resume slot_copies stuck_server)
 pgcm_live_files(liveness ${liveness})
-pgcm_live_files(liveness networks new_addresses own_files slow_network NEEDS root)
+pgcm_live_files(liveness link_outage networks new_addresses own_files slow_network NEEDS root)
 pgcm_live_test(removal GROUP liveness NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
 
 set(membership admin cluster_config init_durability membership_change recover witness)

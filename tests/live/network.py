@@ -30,6 +30,7 @@ class Network:
         self.delayers = {}  # host: its vde_switch and wirefilter
         self.loss = {}      # host: percent of packets that its link drops
         self.cut_off = set()
+        self.dropped_ports = set()  # (host, its TCP port)
 
     def create(self):
         self.folder.mkdir()
@@ -75,6 +76,11 @@ class Network:
         self.cut_off.difference_update(hosts or self.hosts)
         self._load_rules()
 
+    def drop_port(self, host, port):
+        """For good, as a firewall does that has forgotten one connection."""
+        self.dropped_ports.add((host, port))
+        self._load_rules()
+
     def remove(self):
         for host in list(self.delayers):
             self._end_delay(host)
@@ -99,6 +105,9 @@ class Network:
         drops = {host: f"numgen random mod 1000 < {round(lost * 10)} drop" for host, lost in self.loss.items() if lost}
         for host, drop in {**drops, **dict.fromkeys(self.cut_off, "drop")}.items():
             rules += [f"add rule bridge faults links {side} link{host} {drop}" for side in ("iifname", "oifname")]
+        for host, port in self.dropped_ports:
+            rules += [f"add rule bridge faults links iifname link{host} tcp sport {port} drop",
+                      f"add rule bridge faults links oifname link{host} tcp dport {port} drop"]
         run(*self._enter(self.hub), "nft", "-f", "-", stdin="\n".join(rules) + "\n").expect(0)
 
     def _bridge_of(self, host):
