@@ -72,9 +72,10 @@ class StuckServer(DefaultCluster):
         self.assert_restarted_after(standby, lambda node: node.freeze(), "has not responded")
 
     def test_primary_that_a_restart_does_not_cure_is_replaced(self):
+        """After the restart PostgreSQL crashes in a loop, until timing.primary_start_timeout has passed."""
         with self.application() as clients:
             (self.primary.data / "global" / "pg_filenode.map").unlink()
-            clients.wait_rows(20, self.cluster.wait_primary(self.primary, seconds=60))
+            clients.wait_rows(20, self.cluster.wait_primary(self.primary, seconds=150))
 
 
 if __name__ == "__main__":
