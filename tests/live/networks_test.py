@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """On hosts with several networks, each member admits every other one from the address that it connects from."""
-from networked_cluster import FIRST, IPV6, SECOND, NetworkedCluster, ip
+from multihomed_cluster import FIRST, IPV6, SECOND, MultihomedCluster, ip
 from scenario import Scenario, main
 from waiting import ask, until
 from workload import wait_ready
@@ -13,7 +13,7 @@ class Networks(Scenario):
 
     def set_up(self, networks, joins_by):
         """Every host is in all `networks`; `joins_by` has the network of each member's address."""
-        type(self).cluster = self.cluster = cluster = NetworkedCluster(*networks)
+        type(self).cluster = self.cluster = cluster = MultihomedCluster(*networks)
         first = cluster.add_node(joins_by[0])
         self.line = cluster.init(first)
         cluster.start_agents(first)

@@ -4,7 +4,7 @@ import json
 import time
 
 from clients import Clients
-from networked_cluster import FIRST, SECOND, NetworkedCluster
+from multihomed_cluster import FIRST, SECOND, MultihomedCluster
 from processes import run
 from scenario import Scenario, main
 from waiting import until
@@ -15,7 +15,7 @@ SEVERAL_CHECKS = 8.0  # seconds; the agent checks a new address every few
 
 class NewAddresses(Scenario):
     def make_cluster(self):
-        cluster = NetworkedCluster(FIRST)
+        cluster = MultihomedCluster(FIRST)
         first = cluster.add_node()
         line = cluster.init(first)
         cluster.start_agents(first)

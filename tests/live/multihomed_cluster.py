@@ -15,7 +15,7 @@ def ip(space, *words):
     run("ip", "-n", space, *words).expect(0)
 
 
-class NetworkedNode(LocalNode):
+class MultihomedNode(LocalNode):
     def __init__(self, number, network, cluster):
         self.number = number
         super().__init__(f"p{number}", self.address_in(network), cluster)
@@ -52,7 +52,7 @@ def _add_address(space, device, network, number):
     ip(space, "address", "add", f"{prefix}{number}/{mask}", "dev", device, *["nodad"] * (":" in prefix))
 
 
-class NetworkedCluster(LocalCluster):
+class MultihomedCluster(LocalCluster):
     """Each host has an address in each of `networks`. The clients of clients.py have one in all networks."""
 
     def __init__(self, *networks):
@@ -75,7 +75,7 @@ class NetworkedCluster(LocalCluster):
     def add_node(self, network=None):
         """It will be a member by its address in that network; by default in the first."""
         number = len(self.nodes) + len(self.former_nodes) + 1
-        node = self.nodes[f"p{number}"] = NetworkedNode(number, network or self.networks[0], self)
+        node = self.nodes[f"p{number}"] = MultihomedNode(number, network or self.networks[0], self)
         self._add_space(node.name)
         ip(self.outside, "link", "add", node.name, "type", "veth", "peer", "name", "eth0", "netns", node.netns)
         ip(self.outside, "link", "set", node.name, "master", "br0", "up")
