@@ -139,6 +139,16 @@ void note_upstream(State& state, const Observation& local, const Observation& pr
     }
 }
 
+// The candidate was promoted with this term, and the local timeline is the one that began then. Over a slow link the
+// timeline can arrive before the announcement.
+static bool has_timeline_of_promotion(const Observation& local, const Observation& candidate, Term term,
+                                      const std::optional<Word>& word) {
+    const bool is_announced = word && word->promotes == term;
+    if (!local.timeline || !candidate.timeline) return false;
+    if (candidate.role == Role::standby) return is_announced && local.timeline > candidate.timeline;
+    return local.timeline == candidate.timeline && (is_announced || term_of(candidate) == term);
+}
+
 void note_candidate(State& state, const View& view, const Policy& policy) {
     const auto* local = view.local_node();
     const auto* candidate = state.promise ? policy.find(state.promise->to) : nullptr;
@@ -151,7 +161,12 @@ void note_candidate(State& state, const View& view, const Policy& policy) {
     if (receives && word && word->reached && local->timeline && there->timeline == local->timeline &&
         !progress_of(*local, state))
         state.follows = PromotionMark{{}, *local->timeline, word->reached->term};
-    if (!points_at(*local, *candidate) || !progress_of(*local, state)) return;
+    if (!points_at(*local, *candidate)) return;
+    if (!progress_of(*local, state)) {
+        if (has_timeline_of_promotion(*local, *there, state.promise->term, word))
+            state.follows = PromotionMark{{}, *local->timeline, state.promise->term};
+        return;
+    }
     // Once: it may still say so when the WAL of the new timeline is here.
     const bool known = state.promotes && word && state.promotes->term == word->promotes;
     const bool is_ahead = word && word->promotes > progress_of(*local, state)->term;

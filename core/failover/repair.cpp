@@ -23,9 +23,9 @@ bool awaits_new_source(const View& view, const State& state) {
 
 // The source was elected with every commit of the earlier terms, so all of those lie before its promotion.
 std::optional<Progress> acknowledged_limit(const PromotionMark& source, const std::vector<TimelineSwitch>& history,
-                                           Timeline timeline, std::optional<Term> wal_term) {
+                                           Timeline timeline, std::optional<Term> wal_term, bool number_reused) {
     const bool is_current_marker = !history.empty() && history.back().timeline < source.timeline;
-    const bool predates_source = timeline < source.timeline && wal_term.value_or(0) < source.term;
+    const bool predates_source = (timeline < source.timeline || number_reused) && wal_term.value_or(0) < source.term;
     if (!is_current_marker || !predates_source) return std::nullopt;
     return Progress{wal_term.value_or(source.term - 1), history.back().end};
 }
@@ -38,9 +38,9 @@ void abandon_hopeless_rejoin(DecisionContext& context) {
 
     const bool is_replaced = serving.size() == 1 && serving.front()->node != state.rejoin_source &&
                              leads_by_lease(context, *serving.front());
-    const bool has_candidate = std::ranges::any_of(view.nodes, [&](const Observation& node) {
-        return node.node != context.view.local && accepts_as(Role::standby, node);
-    });
+    // The local server counts too: it runs while a clone is made beside it.
+    const bool has_candidate =
+        std::ranges::any_of(view.nodes, [](const Observation& node) { return accepts_as(Role::standby, node); });
     const bool is_lost = state.no_primary_since && view.at >= *state.no_primary_since + policy.lease_ttl;
     if (!is_replaced && !(is_lost && has_candidate)) return;
 

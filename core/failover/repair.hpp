@@ -13,8 +13,9 @@ bool awaits_new_source(const View& view, const State& state);
 
 // The limit of the commits that a node may have acknowledged, as it is about to overwrite its data from a primary with
 // this marker and history. `timeline` is the newest in the stopped node's WAL, and `wal_term` the term of that WAL, if
-// known. Empty: the node may have acknowledged commits of that primary, so there is no limit.
+// known. `number_reused`: the source's timeline has the same number, but other WAL.
+// Empty: the node may have acknowledged commits of that primary, so there is no limit.
 std::optional<Progress> acknowledged_limit(const PromotionMark& source, const std::vector<TimelineSwitch>& history,
-                                           Timeline timeline, std::optional<Term> wal_term);
+                                           Timeline timeline, std::optional<Term> wal_term, bool number_reused = false);
 
 }  // namespace pgcm::failover

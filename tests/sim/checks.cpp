@@ -36,6 +36,12 @@ bool World::just_awake(int node, Time within) const {
     return schedule.now() - std::max(agents[at]->woke_at(), hosts[at].thawed_at) < within;
 }
 
+// A story may abolish the lease for a while, by change_rules.
+bool World::needs_lease(int node) const {
+    const auto& rules = agents[static_cast<std::size_t>(node)]->members().rules;
+    return setting.quorum == Quorum::majority && (!rules || rules->quorum == Quorum::majority);
+}
+
 int World::majority(int node) const {
     return voters(agents[static_cast<std::size_t>(node)]->members()) / 2 + 1;
 }
@@ -85,7 +91,8 @@ void World::check_vote(int node, int voter, Time until) const {
         violated("the vote of " + name_of_host(voter) + " counts for " + name_of_host(node) +
                  ", though another may believe in it still");
     const bool told = setting.trust_refused || agent.started_at() - handed_over_at_ < setting.ttl;
-    if (agent.starts_afresh() && !told && schedule.now() - agent.started_at() < setting.ttl_of(node))
+    const bool given_anew = there.proxy_vote_at[static_cast<std::size_t>(node)] > agent.started_at();
+    if (agent.starts_afresh() && !told && !given_anew && schedule.now() - agent.started_at() < setting.ttl_of(node))
         violated("the vote of " + name_of_host(voter) + " counts for " + name_of_host(node) +
                  ", though the server is dead that it was given for");
 }
@@ -121,7 +128,7 @@ Time World::unleased_for() const {
 
 // A writer is backed by a majority, or has just been found by an agent that knows nothing of its votes.
 void World::check_backed(int node) {
-    if (setting.quorum == Quorum::any) return;
+    if (!needs_lease(node)) return;
     if (just_awake(node, unleased_for())) return;
     // A paused primary goes on without a lease where the others are too few to elect anybody, or have no agent that
     // would. One that has just begun, and whose memory is lost, hears of the pause with its first looks.
@@ -235,7 +242,7 @@ void World::voted(int voter, int agent, Term promised, bool newly, Time asked) {
 void World::voted_by_proxy(int voter, int agent) {
     auto& there = server(voter);
     const auto at = static_cast<std::size_t>(agent);
-    there.backed_at[at] = schedule.now();
+    there.backed_at[at] = there.proxy_vote_at[at] = schedule.now();
     there.granted[at].ripe_at = std::min(there.granted[at].ripe_at, schedule.now());
 }
 

@@ -34,7 +34,7 @@ void World::promotion_asked(int node, Time decided) {
     });
     if (!setting.strict && known.last_timeline && own.timeline < *known.last_timeline && followed)
         violated(name_of_host(node) + " promotes itself from a state older than what it had seen");
-    if (setting.quorum == Quorum::any) return;
+    if (!needs_lease(node)) return;
     if (!clock_untold(node) && backing(node, (setting.ttl - setting.fence_margin) * 101 / 100) < majority(node))
         violated(name_of_host(node) + " promotes itself with a lease that no majority backs for long enough");
     check_told(node);
@@ -99,7 +99,7 @@ std::vector<int> World::majority_that_gave(int node, Time decided) const {
 
 // A server that was primary is started as one with a lease that was renewed since it died.
 void World::start_asked(int node) {
-    if (setting.quorum == Quorum::any) return;
+    if (!needs_lease(node)) return;
     if (clock_untold(node) || just_awake(node, awakening)) return;
     const auto dead_for = schedule.now() - server(node).stopped_at + 2 * setting.probe_timeout;
     const auto within = std::min<Time>(setting.ttl * 101 / 100, dead_for);
@@ -110,7 +110,7 @@ void World::start_asked(int node) {
 // A standby's server is stopped only where the primary's other votes are a majority, or where the primary's agent
 // counts a proxy vote in its place.
 void World::rebuild_asked(int node, int primary) {
-    if (setting.quorum == Quorum::any) return;
+    if (!needs_lease(node)) return;
     const auto& remark = server(primary).remarks[static_cast<std::size_t>(primary)];
     if (read_word(word_in(remark), {}).proxy_request) return;
     const auto within = setting.ttl * 101 / 100;

@@ -17,6 +17,11 @@ bool lacks_only_recycled_wal(const Server& standby, const Server& source) {
            (end == 0 || standby.wal[end - 1] == source.wal[end - 1]);
 }
 
+bool have_other_wal(const Server& one, const Server& other) {
+    const auto common = std::min(one.wal.size(), other.wal.size());
+    return common > 0 && one.wal[common - 1] != other.wal[common - 1];
+}
+
 }  // namespace
 
 void Agent::rejoin(int to, std::function<void(const Error*)> done) {
@@ -30,10 +35,11 @@ void Agent::rejoin(int to, std::function<void(const Error*)> done) {
     const auto mark =
         source.mark() && !by_hand ? world_.marks[static_cast<std::size_t>(*source.mark())] : PromotionMark{};
     const auto wal_term = by_hand ? std::nullopt : failover::term_of(*view().local_node());
-    const auto rewind = [this, to, mark, history = source.history, wal_term, done] {
+    const bool number_reused = own.timeline == source.timeline && (!own.standby_signal || have_other_wal(own, source));
+    const auto rewind = [this, to, mark, history = source.history, wal_term, number_reused, done] {
         // A second attempt keeps the note of the first.
         if (auto& server = world_.server(node_); !server.rewinding)
-            server.acknowledged = failover::acknowledged_limit(mark, history, server.timeline, wal_term);
+            server.acknowledged = failover::acknowledged_limit(mark, history, server.timeline, wal_term, number_reused);
         rewind_in_place(to, done);
     };
     if (own.state == ServerState::down) return step(5ms, rewind);

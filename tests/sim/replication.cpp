@@ -72,7 +72,7 @@ void World::heed_names(int node) {
 
 void World::ship(int from, int to) {
     const auto& source = server(from);
-    send(from, to, [this, from, to, life = source.life, upto = source.wal.size()] {
+    send(from, to, [this, from, to, life = source.life, upto = source.wal.size(), timeline = source.timeline] {
         auto& standby = server(to);
         const auto& sender = server(from);
         if (standby.state != ServerState::up || standby.streams_from != from || sender.life != life) return;
@@ -80,7 +80,7 @@ void World::ship(int from, int to) {
         standby.last_message = boot(to);
         for (auto i = standby.wal.size(); i < std::min(upto, sender.wal.size()); ++i)
             standby.wal.push_back(sender.wal[i]);
-        take_timeline(standby, sender);
+        if (setting.round_trip == 0ms || sender.timeline == timeline) take_timeline(standby, sender);
         const auto flushed = standby.wal.size();
         standby.received = flushed;
         const auto lag = host(to).replay_takes * 30;
@@ -122,13 +122,25 @@ void World::attach(int node) {
     }
     const int to = *s.upstream;
     if (!may_connect(node, to)) return;
-    send(node, to, [this, node, to, life = s.life] {
+    // Before it streams on a new timeline, the standby identifies the upstream and fetches the history file.
+    const bool needs_history = setting.round_trip > 0ms && s.timeline != server(to).timeline;
+    start_stream(node, to, needs_history ? 2 : 0);
+}
+
+void World::start_stream(int node, int to, int round_trips_before) {
+    if (round_trips_before > 0) {
+        const auto go_on = [=, this] { start_stream(node, to, round_trips_before - 1); };
+        return send(node, to, [=, this] { send(to, node, go_on); });
+    }
+    if (server(node).state != ServerState::up) return;
+    send(node, to, [this, node, to, life = server(node).life, timeline = server(to).timeline] {
         auto& source = server(to);
         if (source.state != ServerState::up || source.witness) return;
         if (!source.slots[static_cast<std::size_t>(node)]) return;
-        send(to, node, [this, node, to, life, source_life = source.life] {
+        send(to, node, [this, node, to, life, timeline, source_life = source.life] {
             auto& standby = server(node);
             auto& sender = server(to);
+            if (setting.round_trip > 0ms && sender.timeline != timeline) return;
             if (standby.life != life || sender.life != source_life || standby.upstream != to || standby.promoting)
                 return;
             const auto n = standby.wal.size();

@@ -83,8 +83,9 @@ struct Server {
     std::optional<Word> told;       // the last of them; for the checks alone
 
     // What is true of the votes, whoever believes in what; for the checks alone.
-    std::vector<Time> backed_at;  // of each node: when a question of its agent last found or left the lock its own
-    std::vector<Time> looked_at;  // of each node: when its agent last had a look
+    std::vector<Time> backed_at;      // of each node: when a question of its agent last found or left the lock its own
+    std::vector<Time> proxy_vote_at;  // of each node: when the agent of this server last voted for it
+    std::vector<Time> looked_at;      // of each node: when its agent last had a look
     Time stopped_at{-1h}, up_since{-1h};
     // Of when its lock was last taken, by each node: what the server had, and from when on the lock may be a vote.
     struct Granted {

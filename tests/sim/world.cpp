@@ -34,6 +34,7 @@ World::World(const Scenario& what)
         server.looks.assign(n, false);
         server.remarks.resize(n);
         server.backed_at.assign(static_cast<std::size_t>(setting.nodes), -1h);
+        server.proxy_vote_at = server.backed_at;
         server.granted.resize(static_cast<std::size_t>(setting.nodes));
         server.looked_at.assign(static_cast<std::size_t>(setting.nodes), -1h);
     }

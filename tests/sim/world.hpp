@@ -246,6 +246,7 @@ class World {
     void attach(int standby);
     void take_timeline(Server& standby, const Server& sender);
     void ship(int from, int to);
+    void start_stream(int node, int to, int round_trips_before);
     void ship_to_all(int from);
     void end_streams(int node);
     void send_the_rest(int node, unsigned life, const std::function<void()>& stopped);
@@ -259,6 +260,7 @@ class World {
     bool writer_counts(int node) const;
     // Of the voters by whose list the node's agent works.
     int majority(int node) const;
+    bool needs_lease(int node) const;
     bool is_voter(const Members& members, int host) const { return members.has(host); }
     int voters(const Members& members) const {
         return static_cast<int>(members.nodes.size() + members.witnesses.size());

@@ -97,6 +97,8 @@ asio::awaitable<bool> Rejoin::primary_has_recycled(WalEnd fork) {
 asio::awaitable<std::string> Rejoin::against_the_fork() {
     const auto fork = fork_by_numbers();
     if (!fork || !visible()) co_return "";
+    const bool same_number = survey_.timeline == facts_.timeline;
+    if (same_number && fork->timeline != survey_.timeline) reused_timeline_ = survey_.timeline;
     if (!survey_.restore_command && co_await primary_has_recycled(*fork))
         co_return primary_.called() + " has already removed the WAL after the fork point " + to_string(fork->lsn);
 
@@ -107,6 +109,7 @@ asio::awaitable<std::string> Rejoin::against_the_fork() {
         const auto there = co_await read_wal(site_, request_.upstream, *fork, from);
         if (!there) continue;
         if (*there == *here) co_return "";
+        if (same_number) reused_timeline_ = survey_.timeline;
         co_return fmt::format("the servers diverged before {}, which pg_rewind cannot detect: both have a timeline {}",
                               to_string(fork->lsn), to_string(fork->timeline));
     }
@@ -122,7 +125,8 @@ Done Rejoin::mark_unusable(std::string why) {
     auto limit = survey_.host.acknowledged;  // of an earlier attempt, which saw the data
     const auto source = postgres::parse_mark(mark_);
     if (request_.notes_acknowledged && !survey_.host.rewinding && source && survey_.timeline)
-        limit = failover::acknowledged_limit(*source, history_, *survey_.timeline, request_.wal_term);
+        limit = failover::acknowledged_limit(*source, history_, *survey_.timeline, request_.wal_term,
+                                             reused_timeline_ == source->timeline);
 
     if (limit) why += std::string{acknowledged_line} + to_string(*limit);
     co_return co_await data().mark_rewinding(std::move(why));

@@ -130,11 +130,12 @@ class Rejoin {
     std::string last_failure_;  // of the previous attempt; empty: none
     OperationRunner runner_;
     ServerConnection primary_;
-    std::optional<ServerConnection> turn_;  // the session that holds the lock of request_.rebuild_lock
-    ServerFacts facts_;                     // of the primary
-    std::string mark_;                      // of its last promotion, as it stands there; empty: none seen
-    std::vector<TimelineSwitch> history_;   // of its timeline; empty where that is the first, or could not be read
-    std::string history_file_;              // the same as text
+    std::optional<ServerConnection> turn_;     // the session that holds the lock of request_.rebuild_lock
+    ServerFacts facts_;                        // of the primary
+    std::string mark_;                         // of its last promotion, as it stands there; empty: none seen
+    std::vector<TimelineSwitch> history_;      // of its timeline; empty where that is the first, or could not be read
+    std::optional<Timeline> reused_timeline_;  // both servers are on a timeline of this number, but with other WAL
+    std::string history_file_;                 // the same as text
     Survey survey_;
     Conninfo conninfo_;                     // primary_conninfo as it will be
     std::set<std::string> old_walsenders_;  // pids, of before the start

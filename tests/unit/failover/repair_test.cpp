@@ -12,6 +12,7 @@ TEST(AcknowledgedLimit, IsWhereTheTimelineOfTheSourceBegins) {
     const std::vector<TimelineSwitch> history{{Timeline{1}, Lsn{0x100}}, {Timeline{2}, Lsn{0x200}}};
     EXPECT_EQ(acknowledged_limit(source, history, Timeline{1}, 4), (Progress{4, Lsn{0x200}}));
     EXPECT_EQ(acknowledged_limit(source, history, Timeline{2}, std::nullopt), (Progress{8, Lsn{0x200}}));
+    EXPECT_EQ(acknowledged_limit(source, history, Timeline{3}, 4, true), (Progress{4, Lsn{0x200}}));
 
     // The node may have acknowledged commits of the source.
     EXPECT_FALSE(acknowledged_limit(source, history, Timeline{3}, 4));
@@ -104,10 +105,13 @@ TEST_F(UnusableDirectory, ARejoinIsAbandonedWhenItsSourceHasBeenLostForALease) {
     policy.quorum = Quorum::any;
     EXPECT_FALSE(plans(ActionKind::fence));
     policy.quorum = Quorum::majority;
-    b() = c();
-    b().node = called("b");
+    const auto standby = c();
     lose(c(), Reach::silent);  // this node may be the one that is cut off
     EXPECT_FALSE(plans(ActionKind::fence));
+
+    b() = standby;  // its own server runs beside a clone
+    b().node = called("b");
+    EXPECT_TRUE(plans(ActionKind::fence));
 }
 
 TEST_F(UnusableDirectory, OrWhenAnotherPrimaryHasTheLease) {

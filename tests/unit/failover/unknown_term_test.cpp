@@ -1,4 +1,5 @@
 // PROTOCOL.md, "Failover by promises": a standby whose WAL is of a promotion that it does not know.
+#include "failover/promises.hpp"
 #include "strict_cluster.hpp"
 
 namespace pgcm::failover::unknown_term_test {
@@ -48,6 +49,31 @@ TEST_F(AnUnknownTerm, IsLearnedByStreamingFromTheCandidateAfterAComparison) {
 
     update();
     EXPECT_EQ(status().reached, (Progress{6, wal_end}));
+}
+
+TEST_F(AnUnknownTerm, IsLearnedFromAnAnnouncementThatArrivesAfterTheTimeline) {
+    const auto learned = [&](Timeline of_candidate, const std::string& word) {
+        state.follows.reset();
+        c().timeline = of_candidate;
+        says("c", "promises above=7 promise=7:c " + word);
+        failover::note_candidate(state, view, policy);
+        return progress_of(b(), state) == Progress{7, wal_end};
+    };
+    state.promise = promise(7, "c");
+    b().upstream = Address{"c", 5432};
+    EXPECT_TRUE(learned(Timeline{2}, "promotes=7"));
+    EXPECT_FALSE(learned(Timeline{2}, "promotes=8"));
+    EXPECT_FALSE(learned(Timeline{3}, "promotes=7")) << "the announced timeline has not begun";
+
+    make_primary(c(), PromotionMark{"m", Timeline{3}, 7});
+    EXPECT_TRUE(learned(Timeline{3}, ""));
+    EXPECT_FALSE(learned(Timeline{4}, "promotes=7"));
+    c().mark.reset();
+    EXPECT_TRUE(learned(Timeline{3}, "promotes=7"));
+    EXPECT_FALSE(learned(Timeline{3}, ""));
+
+    b().upstream = Address{"a", 5432};
+    EXPECT_FALSE(learned(Timeline{3}, "promotes=7")) << "the local timeline is that of another server";
 }
 
 TEST_F(AnUnknownTerm, IsNotLearnedFromACandidateWithOtherWal) {
