@@ -34,6 +34,16 @@ void fields(JsonFields& f, Progress& progress) {
     f.required("lsn", progress.lsn);
 }
 
+static void fields(JsonFields& f, ProxyRequest& request) {
+    f.required("term", request.term);
+    f.required("at_ms", request.at);
+}
+
+static void fields(JsonFields& f, ProxyVote& vote) {
+    f.required("to", vote.to);
+    f.required("request", vote.request);
+}
+
 static void fields(JsonFields& f, Stalls& stalls) {
     f.required("count", stalls.count);
     f.required("longest_ms", stalls.longest);
@@ -53,6 +63,8 @@ static void fields(JsonFields& f, Word& word) {
     f.rare("promoting", word.promoting);
     f.rare("unelected", word.unelected);
     f.rare("repairing", word.repairing);
+    f.rare("proxy_request", word.proxy_request);
+    f.rare("proxy_vote", word.proxy_vote);
     f.rare("no_majority", word.no_majority);
     f.rare("abstains", word.abstains);
     f.rare("stalls", word.stalls);

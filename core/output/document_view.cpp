@@ -29,6 +29,8 @@ static void fields(JsonFields& f, Slot& slot) {
     f.optional("restart_lsn", slot.restart_lsn);
     f.optional("retained_bytes", slot.retained_bytes);
     f.optional("wal_status", slot.wal_status);
+    f.rare("temporary", slot.temporary);
+    f.rare("holds_xmin", slot.holds_xmin);
 }
 
 static void fields(JsonFields& f, FailoverSlot& slot) {
@@ -133,6 +135,8 @@ static void fields(JsonFields& f, Observation& node) {
     f.rare("hides_agent_status", node.hides_agent_status);
     f.rare("hba_rules", node.hba_rules);
     f.rare("idle_slots", node.idle_slots);
+    f.rare("replication_slots", node.slots);
+    f.rare("max_replication_slots", node.max_replication_slots);
     f.rare("planned", node.planned);
 }
 

@@ -82,6 +82,8 @@ inline Observation full_standby() {
     node.hides_agent_status = true;
     node.hba_rules = {{97, "0ddd8714", true}};
     node.idle_slots = {"pgcm_p3"};
+    node.slots = {Slot{"barman", true, false, Lsn{9}, {}, "reserved", true, true}};
+    node.max_replication_slots = 10;
     node.missing = {{"wal_receiver", "pg_monitor"}};
     return node;
 }
@@ -139,6 +141,8 @@ inline View full_view() {
                           Network::down,
                           "no carrier",
                           WallTime{milliseconds{1764158400123}}};
+    view.host->acknowledged = Progress{5, Lsn{0x5000148}};
+    view.host->orphaned = true;
     return view;
 }
 
@@ -190,6 +194,13 @@ inline State full_state() {
     state.promoted_itself = Timeline{3};
     state.vetoed = "not \"now\"";
     state.operation = "rewind";
+    state.rejoin_source = name("p1");
+    state.no_majority_since = base - 11s;
+    state.majority_back_at = base - 12s;
+    state.stream_stalled_since = base - 13s;
+    state.in_contact_at = base - 14s;
+    state.stalled_at = base - 15s;
+    state.stalls = {2, 1500ms};
     return state;
 }
 
@@ -243,6 +254,10 @@ inline Decision full_decision() {
     decision.says = Word{
         true, true, true, 6, 5, 4, Promise{7, name("p3")}, Progress{5, Lsn{0x5000148}}, Sickness::packets_lost, true};
     decision.says.promoting = decision.says.unelected = true;
+    decision.says.repairing = decision.says.no_majority = decision.says.abstains = true;
+    decision.says.proxy_request = ProxyRequest{7, 1200ms};
+    decision.says.proxy_vote = ProxyVote{name("p3"), {7, 1300ms}};
+    decision.says.stalls = {2, 1500ms};
     return decision;
 }
 
