@@ -17,4 +17,5 @@ at 2s ask c: detach c
     diverged     c  timeline 1, primary_timeline 2, lsn 0/6000
     vote_needed  c  others 0, needed 2
   holds no vote
+  says repairing
   look again in 14200ms

@@ -56,16 +56,20 @@ at 14s ask a: fence a
     lease_expires  a  left -2s
   holds no vote
   fence since 5s
+  says no_majority
 at 15s ask a: fence a
     lease_expires  a
   holds no vote
   fence since 6s
+  says no_majority
 at 16s ask a: start_as_standby a
     waits_as_standby  a
   holds no vote
+  says no_majority
 at 18s ask a: nothing
     failover_after_running  left 8s
   seeks the lease quietly above term 0
+  says no_majority
   look again in 8s
 at 20s ask a: follow b
     follows_wrong_node  a  to b

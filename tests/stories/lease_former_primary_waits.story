@@ -17,6 +17,7 @@ at 1s ask a: start_as_standby a
 at 100s ask a: start_as_standby a
     waits_as_standby  a
   holds no vote
+  says no_majority
 at 102s ask a: rejoin b
     former_primary_rejoins  a  primary b
   holds no vote

@@ -22,6 +22,7 @@ at 30s ask c: nothing
     only_standby        c  timeline 1, lsn 0/5000
     lease_out_of_reach     within_reach 1, needed 2
   holds no vote
+  says no_majority
   candidates
     -  a  not_accepting  reach silent, message 'timeout expired'
     -  b  not_accepting  reach silent, message 'timeout expired'

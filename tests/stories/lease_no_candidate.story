@@ -16,6 +16,7 @@ at 14s ask b: nothing
     no_primary
     lag_over_max  b  lag_bytes 4096, max_lag_bytes 1024
   holds no vote
+  says abstains
   candidates
     -  a  not_accepting  reach silent, message 'timeout expired'
     -  b  lag_over_max   lag_bytes 4096, max_lag_bytes 1024

@@ -13,3 +13,4 @@ at 3100ms ask b
 at 3100ms ask b: nothing
     broken_by_rewind  b
   holds no vote
+  says repairing

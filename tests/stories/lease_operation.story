@@ -25,6 +25,7 @@ at 14s ask b: nothing
 at 15s ask b: nothing
     operation_running  b  operation rejoin
   holds no vote
+  says repairing
 at 15500ms ask b: nothing
     operation_running  b  operation start
   holds no vote

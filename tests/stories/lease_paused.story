@@ -19,3 +19,4 @@ at 20s ask a: fence a
     lease_expires  a  left -8s
   holds no vote
   fence since 11s
+  says no_majority

@@ -10,3 +10,4 @@ at 30s ask a: fence a
     lease_never_held  a  votes 0, needed 2
   holds no vote
   fence since 27s
+  says no_majority

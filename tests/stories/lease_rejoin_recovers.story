@@ -15,6 +15,7 @@ at 2s ask a
 at 1s ask a: nothing
     operation_running  a  operation rejoin
   holds no vote
+  says repairing
 at 2s ask a: fence a
     lease_held_elsewhere  b
   holds no vote

@@ -28,6 +28,7 @@ at 9999ms ask b: nothing
 at 10s ask b: rejoin a
     diverged  b  timeline 2, primary_timeline 2, lsn 0/6000
   holds no vote
+  says repairing
 at 11s ask b: follow a
     follows_wrong_node  b  to a
   holds no vote

@@ -11,6 +11,7 @@ at 13s ask c
 at 13s ask b: nothing
     no_primary
     lag_over_max  b  lag_bytes 4097, max_lag_bytes 4096
+  says abstains
   candidates
     -  a  not_accepting  reach refused, message 'Connection refused'
     -  b  lag_over_max   lag_bytes 4097, max_lag_bytes 4096

@@ -21,6 +21,7 @@ at 13s ask b: promote b
 at 13s ask c: nothing
     no_primary
     older_than_last_seen  c  timeline 1, last_timeline 2
+  says abstains
   candidates
     -  a  not_accepting         reach refused, message 'Connection refused'
     0  b  only_standby          timeline 2, lsn 0/6000

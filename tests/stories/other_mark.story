@@ -18,20 +18,24 @@ at 0ms ask c: detach c
     diverged     c  timeline 2, primary_timeline 2, lsn 0/6000
     vote_needed  c  others 0, needed 3
   holds no vote
+  says repairing
   look again in 14200ms
 at 10199ms ask c: detach c
     diverged     c  timeline 2, primary_timeline 2, lsn 0/6000
     vote_needed  c  others 0, needed 3
   holds no vote
+  says repairing
   look again in 4001ms
 at 10200ms ask c: detach c
     diverged     c  timeline 2, primary_timeline 2, lsn 0/6000
     vote_needed  c  others 3, needed 3
   holds no vote
+  says repairing
   look again in 4s
 at 14200ms ask c: rejoin a
     diverged  c  timeline 2, primary_timeline 2, lsn 0/6000
   holds no vote
+  says repairing
 at 25s ask b: nothing
     no_primary
     best_standby  b  timeline 2, lsn 0/5F00

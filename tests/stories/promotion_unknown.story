@@ -20,5 +20,5 @@ at 1s ask b: nothing
 at 3s ask b: nothing
     promotion_unknown  b
   holds no vote
-  says promises misses_primary above=3
+  says promises misses_primary above=3 abstains
   look again in 10ms

@@ -13,6 +13,7 @@ at 80s elect c
 at 80s ask c: nothing
     no_primary
     older_than_last_seen  c  timeline 1, last_timeline 2
+  says abstains
   candidates
     -  a  not_accepting         reach silent, message 'timeout expired'
     -  b  not_accepting         reach silent, message 'timeout expired'

@@ -11,6 +11,7 @@ at 30s ask c
 at 30s ask c: nothing
     no_primary
     older_than_last_seen  c  timeline 1, last_timeline 2
+  says abstains
   candidates
     -  a  not_accepting         reach refused, message 'Connection refused'
     -  b  not_accepting         reach silent, message 'timeout expired'

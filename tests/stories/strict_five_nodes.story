@@ -32,7 +32,7 @@ at 14s ask b: set_sync_names b 'ANY 1 ("a", "c", "d", "e")'
     standbys_missing  b  in_hand 3, needed 4, names 'ANY 2 ("b", "c", "d", "e")'
   keeps the lease above term 4
   fence in 7s
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  not_accepting     reach silent, message 'timeout expired'

@@ -44,7 +44,7 @@ at 14100ms ask c: nothing
     standbys_enough   b  in_hand 2, needed 2, names 'ANY 1 ("b", "c")'
     standbys_missing  c  in_hand 1, needed 2, names 'ANY 1 ("b", "c")'
   holds no vote
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  not_accepting     reach silent, message 'timeout expired'

@@ -19,7 +19,7 @@ at 17s ask a
 at 14s ask a: rejoin b
     diverged  a  timeline 4, primary_timeline 3, lsn 0/5800
   holds no vote
-  says can_promise
+  says can_promise repairing
 at 15s ask a: nothing
     diverged  a  timeline 4, primary_timeline 3, lsn 0/5800
   holds no vote

@@ -44,7 +44,7 @@ at 7s ask b: nothing
     standbys_missing  b  in_hand 1, needed 2, names 'ANY 1 ("b", "c")'
   keeps the lease above term 5
   fence in 7s
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  nofailover

@@ -31,7 +31,7 @@ at 20s ask a: nothing
     standbys_missing  a  in_hand 1, needed 2, names 'ANY 1 ("b", "c")'
   keeps the lease above term 9
   fence in 7s
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  standbys_missing  in_hand 1, needed 2, names 'ANY 1 ("b", "c")'

@@ -11,7 +11,7 @@ at 14s ask b: nothing
     no_primary
     standbys_missing  b  in_hand 1, needed 2, names 'ANY 1 ("b", "c")'
   holds no vote
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  not_accepting     reach silent, message 'timeout expired'

@@ -18,7 +18,7 @@ at 13s ask b: nothing
     standbys_missing  b  in_hand 1, needed 2, names 'ANY 1 ("b", "c")'
   keeps the lease above term 4
   fence in 7s
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  not_accepting     reach silent, message 'timeout expired'
@@ -29,7 +29,7 @@ at 14s ask b: nothing
     standbys_enough   c  in_hand 2, needed 2, names 'ANY 1 ("b", "c")'
     standbys_missing  b  in_hand 1, needed 2, names 'ANY 1 ("b", "c")'
   holds no vote
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  not_accepting     reach silent, message 'timeout expired'

@@ -33,7 +33,7 @@ at 15s ask B: nothing
     standbys_missing  B  in_hand 1, needed 2, names '*'
   keeps the lease above term 4
   fence in 7s
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  not_accepting     reach silent, message 'timeout expired'
@@ -44,7 +44,7 @@ at 16s ask B: nothing
     standbys_missing  B  in_hand 1, needed 2, names 'ANY 1 (b, "x")'
   keeps the lease above term 4
   fence in 7s
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  not_accepting     reach silent, message 'timeout expired'
@@ -55,7 +55,7 @@ at 17s ask B: nothing
     standbys_missing  B  in_hand 1, needed 2, names 'ANY 2 ("b", "x")'
   keeps the lease above term 4
   fence in 7s
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  not_accepting     reach silent, message 'timeout expired'

@@ -29,7 +29,7 @@ at 14s ask c: nothing
     standbys_missing  c  in_hand 1, needed 2, names 'ANY 1 ("a", "b")'
   keeps the lease above term 6
   fence in 7s
-  says can_promise
+  says can_promise abstains
   look again in 50ms
   candidates
     -  a  not_accepting     reach silent, message 'timeout expired'

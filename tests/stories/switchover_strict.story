@@ -21,7 +21,7 @@ at 2200ms ask b: nothing
     standbys_missing  b  in_hand 1, needed 2, names 'ANY 1 ("b", "c")'
   keeps the lease above term 4
   fence in 6800ms
-  says can_promise
+  says can_promise abstains
   look again in 10ms
   candidates
     -  a  not_accepting     reach refused, message 'Connection refused'

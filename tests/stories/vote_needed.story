@@ -31,52 +31,64 @@ at 0ms ask b: detach b
     diverged     b  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  b  others 0, needed 3
   holds no vote
+  says repairing
   look again in 5060ms
 at 0ms ask c: detach c
     diverged     c  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  c  others 0, needed 3
   holds no vote
+  says repairing
   look again in 7060ms
 at 3059ms ask b: detach b
     diverged     b  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  b  others 0, needed 3
   holds no vote
+  says repairing
   look again in 2001ms
 at 3060ms ask b: detach b
     diverged     b  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  b  others 4, needed 3
   holds no vote
+  says repairing
   look again in 2s
 at 5060ms ask b: rejoin a
     diverged  b  timeline 1, primary_timeline 2, lsn 0/5001
   holds no vote
+  says repairing
 at 5060ms ask c: detach c
     diverged     c  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  c  others 4, needed 3
   holds no vote
+  says repairing
   look again in 2s
 at 7060ms ask c: rejoin a
     diverged  c  timeline 1, primary_timeline 2, lsn 0/5001
   holds no vote
+  says repairing
 at 8s ask c: detach c
     diverged     c  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  c  others 2, needed 3
   holds no vote
+  says repairing
 at 9s ask c: detach c
     diverged     c  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  c  others 2, needed 3
   holds no vote
+  says repairing
   look again in 7060ms
 at 10s ask c: nothing
     diverged     c  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  c  others 2, needed 3
   holds no vote
+  says repairing
   look again in 6060ms
 at 16059ms ask c: nothing
     diverged     c  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  c  others 3, needed 3
   holds no vote
+  says repairing
   look again in 1ms
 at 16060ms ask c: rejoin a
     diverged  c  timeline 1, primary_timeline 2, lsn 0/5001
   holds no vote
+  says repairing

@@ -18,17 +18,21 @@ at 0ms ask c: detach c
     diverged     c  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  c  others 0, needed 3
   holds no vote
+  says repairing
   look again in 7060ms
 at 9s ask c: detach c
     diverged     c  timeline 1, primary_timeline 3, lsn 0/5001
     vote_needed  c  others 0, needed 3
   holds no vote
+  says repairing
   look again in 7060ms
 at 16s ask c: detach c
     diverged     c  timeline 1, primary_timeline 3, lsn 0/5001
     vote_needed  c  others 3, needed 3
   holds no vote
+  says repairing
   look again in 60ms
 at 16060ms ask c: rejoin b
     diverged  c  timeline 1, primary_timeline 3, lsn 0/5001
   holds no vote
+  says repairing

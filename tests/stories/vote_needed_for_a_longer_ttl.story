@@ -18,17 +18,21 @@ at 0ms ask b: detach b
     diverged     b  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  b  others 0, needed 3
   holds no vote
+  says repairing
   look again in 12200ms
 at 9s ask b: detach b
     diverged     b  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  b  others 0, needed 3
   holds no vote
+  says repairing
   look again in 3200ms
 at 10200ms ask b: detach b
     diverged     b  timeline 1, primary_timeline 2, lsn 0/5001
     vote_needed  b  others 4, needed 3
   holds no vote
+  says repairing
   look again in 2s
 at 12200ms ask b: rejoin a
     diverged  b  timeline 1, primary_timeline 2, lsn 0/5001
   holds no vote
+  says repairing

@@ -6,6 +6,12 @@
 namespace pgcm::failover {
 namespace {
 
+std::string status_with(const ProxyVote& vote) {
+    Word word;
+    word.proxy_vote = vote;
+    return text_of(word);
+}
+
 // b is rewound from the primary c, of term 7, whose vote it had given before. a is unreachable.
 struct ProxyVoterTest : StrictCluster {
     ProxyVoter voter;
@@ -293,7 +299,7 @@ struct ProxyRequestTest : testing::Test, SteppedAgent {
     void b_reports(const std::string& text) { local().rules[agent_session(called("b"))] = "quorum | " + text; }
     void b_answers(const std::string& to = "a", milliseconds off_by = 0ms) {
         const auto request = status().proxy_request.value();
-        b_reports("repairing " + text_of({.proxy_vote = ProxyVote{called(to), {request.term, request.at + off_by}}}));
+        b_reports("repairing " + status_with({called(to), {request.term, request.at + off_by}}));
     }
     // Only the local server answers. Returns how many questions went to the server of b.
     int run(nanoseconds time, const std::function<void()>& each_step) {
@@ -361,7 +367,7 @@ TEST(ProxyRequests, ARequestIsRepeatedBrieflyAndExpires) {
     EXPECT_EQ(requests.make(7, start + 250ms, policy).at, first.at + 250ms);
     EXPECT_EQ(requests.make(8, start + 251ms, policy).term, 8U);
 
-    cluster.says("a", text_of({.proxy_vote = ProxyVote{called("b"), first}}));
+    cluster.says("a", status_with({called("b"), first}));
     cluster.view.at = start + policy.lease_ttl - 1ms;
     requests.make(8, cluster.view.at, policy);
     EXPECT_EQ(requests.answered_by(called("a"), cluster.view, policy), start);
