@@ -32,6 +32,7 @@ class Pen:
     def __init__(self):
         first = json.loads(SAMPLE.read_text())
         first["decision"]["election"] = None  # smaller records, so that the files hold more decisions
+        del first["view"]["copies"]
         self.gone = copy.deepcopy(first)
         self.back = first
         lost = self.gone["view"]["nodes"][0]
