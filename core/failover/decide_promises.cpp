@@ -330,11 +330,13 @@ void promote_with_announcement(DecisionContext& context) {
     context.decision.says.promotes = term;  // the probe that begins now publishes it
 }
 
-// A promotion can take less time than one probe over a long link, so its announcement lasts a little longer.
-bool was_just_promoted(const DecisionContext& context) {
-    const auto& [view, state, policy, local, serving, decision] = context;
-    const bool is_own_promotion = state.promotes && state.promotes->term == state.asked && state.asked_at;
-    return is_own_promotion && state.serving_since && view.at < *state.serving_since + policy.probe_timeout;
+// A node that has followed a later primary refuses an older one, even if none of the later WAL has arrived. The older
+// primary can learn that only from the promise.
+bool refuses_older_primary(const DecisionContext& context) {
+    const auto& promise = context.state.promise;
+    return promise && context.serving.empty() && std::ranges::any_of(context.view.nodes, [&](const Observation& node) {
+               return accepts_as(Role::primary, node) && term_of(node).value_or(promise->term) < promise->term;
+           });
 }
 
 void give_promise(DecisionContext& context, const Promise& promise) {
@@ -402,14 +404,13 @@ void say_word(DecisionContext& context) {
         word.reached = reached;
         return;
     }
-    if (was_just_promoted(context)) word.promotes = state.asked;
     // The promise holds as long as no primary of its term or a later one was followed.
     const bool bound = state.promise && bound_by(state) == state.promise->term &&
                        (!state.follows || state.follows->term < state.promise->term);
     word.misses = bound && serving.empty();
-    if (!bound || !state.promises_kept) return;
+    if (!(bound || refuses_older_primary(context)) || !state.promises_kept) return;
     word.promise = state.promise;
-    if (has_cut_stream(context)) word.reached = reached;
+    if (bound && has_cut_stream(context)) word.reached = reached;
 }
 
 bool is_superseded(const DecisionContext& context) {
@@ -471,6 +472,9 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
         if (candidate.node == local.node)
             context.decision.reasons.insert(context.decision.reasons.end(), candidate.reasons.begin(),
                                             candidate.reasons.end());
+    // A standby that was to be replaced lacks WAL, so only a person may choose it.
+    context.decision.says.abstains = view.operation && is_being_rebuilt(*view.operation) &&
+                                     std::ranges::none_of(election.candidates, &Candidate::eligible);
     if ((handed || !leaves_lead_to_others(context, election.winner, lost_at)) &&
         may_ask_now(context, election, lost_at)) {
         if (state.vetoed) context.say(Rule::hook_vetoed, local.node, {{"message", *state.vetoed}});

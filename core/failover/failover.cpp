@@ -151,7 +151,7 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
     if (has_come_through(turn.view)) settle_what_helped(turn.decision);
     // A probe from before a repoint may show a stream from the candidate, while the node acknowledges to a primary.
     if (!is_outcome_unseen(turn.view)) promise(turn.decision, now);
-    say(with_proxy_items(turn.decision.says, turn.view), now, out);
+    say(with_timed_items(turn.decision.says, turn.view), now, out);
     auto actions = to_begin(turn.view, turn.decision);
     if (!actions.empty() && is_ready_for(actions.front(), turn.view)) {
         waiting_.assign(actions.begin() + 1, actions.end());

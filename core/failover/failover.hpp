@@ -166,7 +166,7 @@ class Failover {
 
     const char* lease_news(BootTime now, Output& out);
     void count_proxy_votes(const View& view);
-    Word with_proxy_items(Word word, const View& view);
+    Word with_timed_items(Word word, const View& view);
     void use_lease(const View& view, Output& out);
     void ask_voter(std::size_t voter, const View& view, Output& out);
     std::optional<BootTime> proxy_answer(std::size_t voter, const View& view) const;

@@ -59,10 +59,17 @@ void Failover::count_proxy_votes(const View& view) {
     }
 }
 
-// They hold times of this agent's clock, so they are not part of a decision, which the journal must reproduce.
-Word Failover::with_proxy_items(Word word, const View& view) {
+// A promotion can take less time than one probe over a long link, so its announcement lasts a little longer.
+static bool was_just_promoted(const View& view, const State& state, const Policy& policy) {
+    const bool is_own_promotion = state.promotes && state.promotes->term == state.asked && state.asked_at;
+    return is_own_promotion && state.serving_since && view.at < *state.serving_since + policy.probe_timeout;
+}
+
+// These depend on this agent's clock, so they are not part of a decision, which the journal must reproduce.
+Word Failover::with_timed_items(Word word, const View& view) {
     if (!lease_) return word;
 
+    if (word.promises && was_just_promoted(view, state_, policy_)) word.promotes = state_.asked;
     word.proxy_vote = proxy_voter_.vote();
     const auto term = lease_->requested_term(view.at);
     const auto is_other_repairing = [&](const Observation& node) {

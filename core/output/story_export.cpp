@@ -144,6 +144,7 @@ std::string host_line(const LocalHost& host, BootTime at) {
     line.add("network", host.network).age("looked", host.looked_at, at);
     line.maybe("system", host.system_identifier).maybe("tl", host.timeline);
     if (host.rewinding) line.add("rewinding");
+    if (host.orphaned) line.add("orphaned");
     if (host.disk_stalled) line.add("stalled");
     if (!host.message.empty()) line.add("message", host.message);
     if (!host.network_message.empty()) line.add("network_message", host.network_message);
@@ -188,6 +189,7 @@ std::string state_lines(const State& state, BootTime at) {
     since.age("unleased", state.unleased_since, at)
         .age("found", state.found_since, at)
         .age("fencing", state.fencing_since, at);
+    since.age("no_majority", state.no_majority_since, at).age("majority_back", state.majority_back_at, at);
     Line backed("backed"), agentless("agentless"), waits("waits");
     for (const auto& [voter, moment] : state.backed_since) backed.age(voter, moment, at);
     for (const auto& [node, moment] : state.agentless_since) agentless.age(node, moment, at);
@@ -287,6 +289,8 @@ std::string untold(const JournalRecord& record) {
         return "the status of another agent";
     if (state.promoted_itself) return "a promotion outside pgcm";
     if (state.locked_out) return "a rejected login";
+    if (state.rejoin_source) return "a running rejoin";
+    if (state.stream_stalled_since) return "a stalled stream";
     if (state.pause || (view.host && view.host->resumed)) return "a pause";
     for (const auto& node : view.nodes) {
         if (node.pause) return "a pause";

@@ -361,8 +361,9 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::pooler_failed,
      "the agent of {node|a node} cannot control a pooler[: {message}]; run `pgcm pooler list` there"},
     {AlertCode::election_blocked,
-     "an election could lose acknowledged commits, because too few nodes can vouch for their WAL[: {able}][, {needed} "
-     "needed]; start the missing nodes, or accept the loss and run `pgcm promote --force` on {node|the best standby}"},
+     "{node|the best standby} is not promoted, because that could lose acknowledged commits: too few nodes can vouch "
+     "for their WAL[, {able}][ with {needed} needed]; start the missing nodes, or accept the loss and run "
+     "`pgcm promote --force` there"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({

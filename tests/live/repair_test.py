@@ -157,7 +157,7 @@ class Standstill(RecycledWalScenario):
 
         alert = until(lambda: f"the alert: {self.alerts(third)}",
                       lambda: self.alerts(third).get("election_blocked"), 60)
-        self.assertIn(f"`pgcm promote --force` on {third.name}", alert["text"])
+        self.assertRegex(alert["text"], f"^{third.name} is not promoted.*`pgcm promote --force` there")
         self.held.release()
         self.assert_keeps_role(third, "standby", LEASE_TTL)
         self.assertIsNone(third.value("SELECT to_regclass('acknowledged')"))

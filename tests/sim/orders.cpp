@@ -156,7 +156,7 @@ void World::resume(int number) {
     int serving = -1;
     for (int i = 0; i < nodes(); ++i) {
         const bool seen = linked(number, i) && linked(i, number) && host(i).on && host(i).paused == 0;
-        if (seen && server(i).writable()) serving = serving < 0 ? i : -2;
+        if (seen && may_connect(number, i) && server(i).writable()) serving = serving < 0 ? i : -2;
     }
     if (serving < -1) return;  // refused
     if (serving >= 0) {

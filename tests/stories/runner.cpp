@@ -232,6 +232,9 @@ void Player::tell_agent(Words& words) {
         agent.state.local_started_at = now_;
     } else if (what == "works") {
         agent.state.operation = words.take("the operation");
+    } else if (what == "rejoins") {
+        agent.state.operation = "rejoin";
+        agent.state.rejoin_source = words.name(words.take("its source"));
     } else if (what == "rebuilds") {
         agent.operation.emplace();
         agent.operation->operation = "rejoin";
@@ -243,9 +246,8 @@ void Player::tell_agent(Words& words) {
         agent.state.not_before[action] = beginning + words.duration(at);
     } else {
         words.wrong(
-            "an agent restarts, forgets, loses memory, knows, started, works, rests, rebuilds, retries, fences, gives "
-            "way or has "
-            "a lease");
+            "an agent restarts, forgets, loses memory, knows, started, works, rests, rejoins, rebuilds, retries, "
+            "fences, gives way or has a lease");
     }
     if (!words.done()) words.wrong("words are left over");
 }

@@ -199,6 +199,7 @@ class Reader {
         keys["message"] = [&](const std::string& text) { host.message = text; };
         keys["network_message"] = [&](const std::string& text) { host.network_message = text; };
         keys["rewinding"] = [&](const std::string&) { host.rewinding = true; };
+        keys["orphaned"] = [&](const std::string&) { host.orphaned = true; };
         keys["stalled"] = [&](const std::string&) { host.disk_stalled = true; };
         take(words, keys);
     }
@@ -263,6 +264,8 @@ class Reader {
             {"serving", &state.serving_since},
             {"unleased", &state.unleased_since},
             {"found", &state.found_since},
+            {"no_majority", &state.no_majority_since},
+            {"majority_back", &state.majority_back_at},
             {"fencing", &state.fencing_since}};
         for (const auto& [name, moment] : moments)
             keys[std::string(name)] = [&, into = moment](const std::string& text) { *into = past(words, text); };

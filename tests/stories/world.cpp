@@ -173,6 +173,7 @@ void World::add_streams(Observation& seen, const Node& node, BootTime now) const
         replica.application_name = other.called.value_or(application_name(other.truth.node));
         replica.state = "streaming";
         replica.sync_state = other.sync_state;
+        if (other.heard > 0ms) replica.sent = node.truth.written;
         seen.replicas->push_back(replica);
     }
 }

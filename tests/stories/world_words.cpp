@@ -99,6 +99,7 @@ const std::map<std::string, Plain, std::less<>>& plain_words() {
          }},
         {"nofailover", [](Line& line) { line.policy.nofailover = true; }},
         {"rewinding", [](Line& line) { line.node.host.rewinding = true; }},
+        {"orphaned", [](Line& line) { line.node.host.orphaned = true; }},
         {"history",
          [](Line& line) {
              const auto text = line.words.take("TIMELINE@LSN");
@@ -201,6 +202,10 @@ const KeyedWords& server_words() {
         {"system",
          [](Line& line, const std::string& value) {
              line.node.truth.system_identifier = static_cast<std::uint64_t>(line.words.number(value));
+         }},
+        {"version",
+         [](Line& line, const std::string& value) {
+             line.node.truth.server_version = static_cast<int>(line.words.number(value));
          }},
         {"received",
          [](Line& line, const std::string& value) { line.node.truth.received = lsn_or_unknown(line.words, value); }},

@@ -47,8 +47,11 @@ TEST_F(BehindANofailoverStandby, IsNotPromotedBeforeItHasAllOfThatWal) {
     hold_lease(6);
     says("c", "promises above=5 promise=6:b wal=5:0/5001");
     EXPECT_FALSE(plans(ActionKind::promote));
+    EXPECT_FALSE(plans(ActionKind::detach));
 
     b().received = ahead;
+    EXPECT_TRUE(plans(ActionKind::detach)) << "so that its next timeline can only be its own";
+    detach_for_promise();
     EXPECT_TRUE(plans(ActionKind::promote));
 }
 
