@@ -26,9 +26,14 @@ bool is_stream_stalled(const Observation& local, const Observation& primary, con
     const auto received = position(local);
     if (!received || !local.replayed || bytes_between(*local.replayed, *received) > little_to_replay) return false;
 
-    return std::ranges::any_of(*primary.replicas, [&](const Replica& replica) {
-        return replica.application_name == application_name(local.node) && replica.sent > received;
-    });
+    const auto is_local = [&](const Replica& replica) {
+        return replica.application_name == application_name(local.node);
+    };
+    // The primary may have given up on the connection, or have been restarted, without a packet arriving here.
+    if (std::ranges::none_of(*primary.replicas, is_local)) return primary.written > received;
+
+    return std::ranges::any_of(*primary.replicas,
+                               [&](const Replica& replica) { return is_local(replica) && replica.sent > received; });
 }
 
 bool restart_stalled_stream(DecisionContext& context, const Observation& primary) {

@@ -103,6 +103,15 @@ TEST_F(StuckServer, AStreamThatDeliversNothingIsRestartedAfterASecondProbe) {
     EXPECT_FALSE(plans(ActionKind::detach));
 }
 
+TEST_F(StuckServer, AStreamWithoutAWalsenderIsStalledOnceThePrimaryHasMoreWal) {
+    stall_stream();
+    a().replicas->clear();
+    a().written = wal_end;
+    EXPECT_FALSE(is_stalled());
+    a().written = Lsn{wal_end.value + 1};
+    EXPECT_TRUE(is_stalled());
+}
+
 TEST_F(StuckServer, NotOneThatIsIdleSlowOrHeldUpByItsOwnHost) {
     stall_stream();
     EXPECT_TRUE(is_stalled());
