@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """Two primaries, standbys that follow the wrong node, and directories that pg_rewind cannot help."""
+import shutil
+
 from held_programs import HeldPrograms
 from scenario import Scenario, main
 from waiting import until
@@ -85,6 +87,7 @@ class WithoutRewind(Scenario):
         old = self.cluster.settle(postgres__bin_dir=programs.toml)
         timeline = old.timeline()
         (old.data / "mark_of_the_old_directory").touch()
+        shutil.chown(old.data / "mark_of_the_old_directory", self.cluster.owner)  # a read-only file survives a clone
         self.cluster.kill_agents(old)
         old.crash()
         new = self.cluster.wait_primary(old)

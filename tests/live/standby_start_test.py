@@ -138,6 +138,7 @@ class Clones(Scenario):
         until("a failed clone", failures)
         self.assertIn("FATAL: could not restore file", failures()[0])
         (self.standby.data / "first clone").touch()
+        shutil.chown(self.standby.data / "first clone", self.cluster.owner)  # a read-only file would survive a clone
         until("two more attempts", lambda: len(failures()) >= 3)
         self.assertIn("FATAL: could not restore file", failures()[2])
 
