@@ -8,6 +8,9 @@
 #include <nlohmann/json.hpp>
 
 namespace pgcm::agent {
+
+namespace asio = boost::asio;
+
 namespace {
 
 constexpr milliseconds slot_round_interval = 1s, slot_retry_interval = 10s;
@@ -34,7 +37,7 @@ bool is_creation(const SlotStep& step) {
 std::string slot_step_sql(const SlotStep& step) {
     const auto name = postgres::Session::quote_literal(step.slot);
     const auto idle = "slot_type = 'physical' AND NOT active AND slot_name = " + name;
-    const auto drop = "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE " + idle;
+    auto drop = "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE " + idle;
     switch (step.kind) {
         case SlotStepKind::create:
         case SlotStepKind::create_unreserved:

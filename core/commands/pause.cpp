@@ -27,7 +27,7 @@ bool runs_agent(const NodeName& node, const View& view) {
 // The pause by which that node's agent abides. Standbys that lag may have different ones in their catalogs.
 std::optional<Pause> pause_for_agent(const NodeName& node, View view) {
     view.local = node;
-    const auto pause = pause_of(view);
+    auto pause = pause_of(view);
     if (!pause || !holds(*pause, view) || reports_resumed(node, *pause, view)) return std::nullopt;
     return pause;
 }

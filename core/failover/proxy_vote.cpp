@@ -80,7 +80,7 @@ std::optional<ProxyVote> ProxyVoter::choose(const View& view, const State& state
         // Beside a primary no candidate gets the vote, nor does a primary that is older than one seen before.
         const bool is_primary = serving.size() == 1 && serving.front() == &node && node.node == state.last_primary;
         if (node.node == view.local || (!serving.empty() && !is_primary)) continue;
-        const auto asked = request_of(node, view, policy);
+        auto asked = request_of(node, view, policy);
         if (!asked) continue;
 
         // With a term that enough nodes have promised, the last holder can acknowledge no commit.
