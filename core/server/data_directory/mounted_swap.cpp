@@ -40,8 +40,9 @@ Result<void> move_entry(const std::string& from, const std::string& to) {
 Result<void> move_entries(const std::string& from, const std::string& to, VersionFile order) {
     auto names = movable_names(from);
     if (!names) return fail(names.error());
-    std::ranges::stable_partition(
-        *names, [&](const std::string& name) { return (name == "PG_VERSION") == (order == VersionFile::first); });
+    std::stable_partition(names->begin(), names->end(), [&](const std::string& name) {
+        return (name == "PG_VERSION") == (order == VersionFile::first);
+    });
 
     for (const auto& name : *names)
         if (auto moved = move_entry(fmt::format("{}/{}", from, name), fmt::format("{}/{}", to, name)); !moved)

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <ranges>
 #include <sstream>
 
 #include "os/files.hpp"
@@ -134,8 +133,9 @@ Result<void> duplicate(const std::string& from, const std::string& to, OwnKind k
     if (facts->kind != FileKind::directory || base_name(from) == "lost+found") return {};
 
     auto done = make_directory(to);
-    const auto names = names_in(from).value_or(Paths{});
-    for (const auto& name : names | std::views::reverse)
+    auto names = names_in(from).value_or(Paths{});
+    std::ranges::reverse(names);
+    for (const auto& name : names)
         if (done) done = duplicate(fmt::format("{}/{}", from, name), fmt::format("{}/{}", to, name), kind);
     std::filesystem::permissions(to, static_cast<std::filesystem::perms>(facts->ownership.mode), error);
     return done.and_then([&] { return sync_directory(to); });
