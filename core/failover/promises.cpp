@@ -141,9 +141,11 @@ void note_upstream(State& state, const Observation& local, const Observation& pr
 
 // The candidate was promoted with this term, and the local timeline is the one that began then. Over a slow link the
 // timeline can arrive before the announcement.
-static bool has_timeline_of_promotion(const Observation& local, const Observation& candidate, Term term,
-                                      const std::optional<Word>& word) {
-    const bool is_announced = word && word->promotes == term;
+static bool has_timeline_of_promotion(const Observation& local, const Observation& candidate, Term term) {
+    // As its own server shows it, so that the announcement is as old as the candidate's timeline.
+    const auto status = candidate.rules.find(agent_session(candidate.node));
+    const bool is_announced =
+        status != candidate.rules.end() && read_word(word_in(status->second), {}).promotes == term;
     if (!local.timeline || !candidate.timeline) return false;
     if (candidate.role == Role::standby) return is_announced && local.timeline > candidate.timeline;
     return local.timeline == candidate.timeline && (is_announced || term_of(candidate) == term);
@@ -163,13 +165,15 @@ void note_candidate(State& state, const View& view, const Policy& policy) {
         state.follows = PromotionMark{{}, *local->timeline, word->reached->term};
     if (!points_at(*local, *candidate)) return;
     if (!progress_of(*local, state)) {
-        if (has_timeline_of_promotion(*local, *there, state.promise->term, word))
+        if (has_timeline_of_promotion(*local, *there, state.promise->term))
             state.follows = PromotionMark{{}, *local->timeline, state.promise->term};
         return;
     }
     // Once: it may still say so when the WAL of the new timeline is here.
     const bool known = state.promotes && word && state.promotes->term == word->promotes;
-    const bool is_ahead = word && word->promotes > progress_of(*local, state)->term;
+    // With WAL of an earlier term than the candidate's, the next local timeline is not that of its promotion.
+    const auto own_term = progress_of(*local, state)->term;
+    const bool is_ahead = word && word->promotes > own_term && word->reached && word->reached->term == own_term;
     if (is_ahead && !known) state.promotes = Promoted{*local->timeline, word->promotes, 0};
 }
 

@@ -55,7 +55,7 @@ TEST_F(AnUnknownTerm, IsLearnedFromAnAnnouncementThatArrivesAfterTheTimeline) {
     const auto learned = [&](Timeline of_candidate, const std::string& word) {
         state.follows.reset();
         c().timeline = of_candidate;
-        says("c", "promises above=7 promise=7:c " + word);
+        c().rules[agent_session(called("c"))] = "quorum | promises above=7 promise=7:c " + word;
         failover::note_candidate(state, view, policy);
         return progress_of(b(), state) == Progress{7, wal_end};
     };
