@@ -23,11 +23,17 @@ bool awaits_new_source(const View& view, const State& state) {
 
 // The source was elected with every commit of the earlier terms, so all of those lie before its promotion.
 std::optional<Progress> acknowledged_limit(const PromotionMark& source, const std::vector<TimelineSwitch>& history,
-                                           Timeline timeline, std::optional<Term> wal_term, bool number_reused) {
+                                           const OverwrittenWal& own) {
     const bool is_current_marker = !history.empty() && history.back().timeline < source.timeline;
-    const bool predates_source = (timeline < source.timeline || number_reused) && wal_term.value_or(0) < source.term;
-    if (!is_current_marker || !predates_source) return std::nullopt;
-    return Progress{wal_term.value_or(source.term - 1), history.back().end};
+    if (!is_current_marker || own.term.value_or(0) >= source.term) return std::nullopt;
+
+    // A promotion that had been superseded completed late, after the node had streamed from the source.
+    const auto left = std::ranges::find(own.history, source.timeline, &TimelineSwitch::timeline);
+    if (left != own.history.end()) return Progress{source.term, left->end};
+
+    const bool skips_source = own.timeline > source.timeline && !own.history.empty();
+    if (own.timeline >= source.timeline && !own.number_reused && !skips_source) return std::nullopt;
+    return Progress{own.term.value_or(source.term - 1), history.back().end};
 }
 
 // pg_rewind and pg_basebackup notice a lost host only after half a minute, and a frozen one after many. Until then the

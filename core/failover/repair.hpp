@@ -11,11 +11,17 @@ bool is_under_repair(const View& view, const State& state);
 // The local data directory is unusable and nothing works on it, so the node acknowledges no commit to any primary.
 bool awaits_new_source(const View& view, const State& state);
 
-// The limit of the commits that a node may have acknowledged, as it is about to overwrite its data from a primary with
-// this marker and history. `timeline` is the newest in the stopped node's WAL, and `wal_term` the term of that WAL, if
-// known. `number_reused`: the source's timeline has the same number, but other WAL.
-// Empty: the node may have acknowledged commits of that primary, so there is no limit.
+// The WAL of a stopped node that a repair is about to overwrite.
+struct OverwrittenWal {
+    Timeline timeline;                      // the newest
+    std::optional<Term> term{};             // empty: not known
+    bool number_reused = false;             // the source's timeline has the same number, but other WAL
+    std::vector<TimelineSwitch> history{};  // of `timeline`
+};
+
+// The limit of the commits that the node may have acknowledged, if its source is a primary with this marker and
+// history. Empty: it may have acknowledged any commit of that primary.
 std::optional<Progress> acknowledged_limit(const PromotionMark& source, const std::vector<TimelineSwitch>& history,
-                                           Timeline timeline, std::optional<Term> wal_term, bool number_reused = false);
+                                           const OverwrittenWal& own);
 
 }  // namespace pgcm::failover

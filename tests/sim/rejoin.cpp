@@ -39,7 +39,8 @@ void Agent::rejoin(int to, std::function<void(const Error*)> done) {
     const auto rewind = [this, to, mark, history = source.history, wal_term, number_reused, done] {
         // A second attempt keeps the note of the first.
         if (auto& server = world_.server(node_); !server.rewinding)
-            server.acknowledged = failover::acknowledged_limit(mark, history, server.timeline, wal_term, number_reused);
+            server.acknowledged =
+                failover::acknowledged_limit(mark, history, {server.timeline, wal_term, number_reused, server.history});
         rewind_in_place(to, done);
     };
     if (own.state == ServerState::down) return step(5ms, rewind);

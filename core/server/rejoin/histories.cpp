@@ -125,8 +125,9 @@ Done Rejoin::mark_unusable(std::string why) {
     auto limit = survey_.host.acknowledged;  // of an earlier attempt, which saw the data
     const auto source = postgres::parse_mark(mark_);
     if (request_.notes_acknowledged && !survey_.host.rewinding && source && survey_.timeline)
-        limit = failover::acknowledged_limit(*source, history_, *survey_.timeline, request_.wal_term,
-                                             reused_timeline_ == source->timeline);
+        limit = failover::acknowledged_limit(
+            *source, history_,
+            {*survey_.timeline, request_.wal_term, reused_timeline_ == source->timeline, survey_.history});
 
     if (limit) why += std::string{acknowledged_line} + to_string(*limit);
     co_return co_await data().mark_rewinding(std::move(why));

@@ -10,17 +10,28 @@ namespace {
 TEST(AcknowledgedLimit, IsWhereTheTimelineOfTheSourceBegins) {
     const PromotionMark source{"m", Timeline{3}, 9};
     const std::vector<TimelineSwitch> history{{Timeline{1}, Lsn{0x100}}, {Timeline{2}, Lsn{0x200}}};
-    EXPECT_EQ(acknowledged_limit(source, history, Timeline{1}, 4), (Progress{4, Lsn{0x200}}));
-    EXPECT_EQ(acknowledged_limit(source, history, Timeline{2}, std::nullopt), (Progress{8, Lsn{0x200}}));
-    EXPECT_EQ(acknowledged_limit(source, history, Timeline{3}, 4, true), (Progress{4, Lsn{0x200}}));
+    EXPECT_EQ(acknowledged_limit(source, history, {Timeline{1}, 4}), (Progress{4, Lsn{0x200}}));
+    EXPECT_EQ(acknowledged_limit(source, history, {Timeline{2}, std::nullopt}), (Progress{8, Lsn{0x200}}));
+    EXPECT_EQ(acknowledged_limit(source, history, {Timeline{3}, 4, true}), (Progress{4, Lsn{0x200}}));
 
     // The node may have acknowledged commits of the source.
-    EXPECT_FALSE(acknowledged_limit(source, history, Timeline{3}, 4));
-    EXPECT_FALSE(acknowledged_limit(source, history, Timeline{2}, 9));
+    EXPECT_FALSE(acknowledged_limit(source, history, {Timeline{3}, 4}));
+    EXPECT_FALSE(acknowledged_limit(source, history, {Timeline{2}, 9}));
     // The source was promoted by hand.
-    EXPECT_FALSE(acknowledged_limit({"m", Timeline{3}, 0}, history, Timeline{1}, std::nullopt));
-    EXPECT_FALSE(acknowledged_limit({"m", Timeline{2}, 9}, history, Timeline{1}, 4));
-    EXPECT_FALSE(acknowledged_limit(source, {}, Timeline{1}, 4));
+    EXPECT_FALSE(acknowledged_limit({"m", Timeline{3}, 0}, history, {Timeline{1}, std::nullopt}));
+    EXPECT_FALSE(acknowledged_limit({"m", Timeline{2}, 9}, history, {Timeline{1}, 4}));
+    EXPECT_FALSE(acknowledged_limit(source, {}, {Timeline{1}, 4}));
+}
+
+TEST(AcknowledgedLimit, OfALatePromotionIsWhereItLeftTheTimelineOfTheSource) {
+    const PromotionMark source{"m", Timeline{2}, 9};
+    const TimelineSwitch first{Timeline{1}, Lsn{0x100}}, second{Timeline{2}, Lsn{0x200}};
+    EXPECT_EQ(acknowledged_limit(source, {first}, {Timeline{3}, 4, false, {first, second}}), (Progress{9, Lsn{0x200}}));
+    EXPECT_EQ(acknowledged_limit(source, {first}, {Timeline{3}, 4, false, {first}}), (Progress{4, Lsn{0x100}}));
+
+    EXPECT_FALSE(acknowledged_limit(source, {first}, {Timeline{3}, 4, false, {}}));  // the history file is missing
+    EXPECT_FALSE(acknowledged_limit(source, {first}, {Timeline{2}, 4, false, {first}}));
+    EXPECT_FALSE(acknowledged_limit(source, {first}, {Timeline{3}, 10, false, {first, second}}));
 }
 
 // The source a was lost while b was being rewound.
