@@ -104,6 +104,25 @@ class OwnFiles(WithLogs):
         self.assertRegex(log, "pg_basebackup.*done")
         self.assert_own_logs(first, "log")
 
+    def test_a_rejoin_waits_until_the_source_can_read_its_files(self):
+        first = self.found()
+        self.complete()
+        leftovers = [self.cluster.file(node.data / "postgresql.conf.bak", "", 0o600) for node in self.standbys]
+        for path in leftovers:
+            os.chown(path, 0, 0)
+
+        self.diverge(first)
+        self.cluster.lose_host(first)
+        until("a new primary", lambda: any(node.role() == "primary" for node in self.standbys))
+        self.cluster.start_agents(first)
+        until("three attempts", lambda: first.log().count('action="rejoin" hint=') >= 3)
+        self.assertRegex(first.log(), "cannot be copied: .*postgresql.conf.bak")
+
+        for path in leftovers:
+            path.unlink()
+        self.cluster.healthy(120)
+        self.assert_rewound(first.log())
+
 
 class MountPoint(WithLogs):
     def mounted_node(self):

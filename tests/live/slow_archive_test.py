@@ -58,6 +58,18 @@ class Remote(ArchiveScenario):
         self.assertNotIn("pg_basebackup", standby.log())
 
 
+class HangingAtTheStart(ArchiveScenario):
+    def test_restarted_standby_acknowledges_commits_alone(self):
+        self.set_restore_command("sleep 500")
+        returning, lost = self.standbys
+        returning.crash()
+        until("it streams again", lambda: "started" in returning.log() and returning.role() == "standby")
+        self.cluster.lose_host(lost)
+        self.primary.sql("CREATE TABLE committed ()", 60)
+        until("restore_command is as it was", lambda: returning.value("SHOW restore_command") == self.command)
+        self.assertNotIn("restore_command", (returning.data / "postgresql.auto.conf").read_text())
+
+
 class Failing(ArchiveScenario):
     def test_promotion_stops_asking_the_archive(self):
         self.set_restore_command("echo %f >>../archive-calls; sleep 4; exit 1")

@@ -42,6 +42,7 @@ class RecoveryTargets(Scenario):
         self.cluster.start_agents(first)
         self.assert_replays(first, second)
         self.assertEqual(second.timeline(), 2)
+        self.assertTrue((first.data / "restore.conf").exists(), "a promotion removes its trigger file")
 
 
 class AfterBoot(Scenario):
@@ -125,6 +126,24 @@ class Clones(Scenario):
         self.assertNotEqual(os.stat(self.standby.data).st_ino, directory)
         until("no slot is left",
               lambda: self.primary.sql("SELECT slot_name FROM pg_replication_slots") == [("pgcm_p2",)])
+
+    def test_rebuild_keeps_what_the_standby_has_acknowledged(self):
+        programs = self.cluster.programs
+        programs.hold("pg_basebackup", "after")
+        with ThreadPoolExecutor() as background:
+            background.submit(self.cluster.pgcm, self.primary, "rebuild", "--yes", "--timeout", "30s", "p2")
+            try:
+                programs.wait_held("pg_basebackup", "after")
+                self.primary.sql("INSERT INTO filler VALUES (42)")
+                until("the row arrives", lambda: self.standby.value("SELECT count(*) FROM filler") == 1)
+                programs.hold("start")
+                (programs.place / "after.pg_basebackup").unlink()
+                programs.wait_held("start")
+                self.cluster.lose_host(self.primary)
+            finally:
+                programs.release()
+        until("the clone is promoted", lambda: self.standby.role() == "primary")
+        self.assertEqual(self.standby.sql("SELECT i FROM filler"), [(42,)])
 
     def test_clone_that_does_not_start_is_not_repeated(self):
         restore_command = self.standby.value("SHOW restore_command")

@@ -166,11 +166,15 @@ asio::awaitable<Result<void>> DataDirectory::prepare_runtime_files() {
     return call(change(), server::prepare_runtime_files, files());
 }
 asio::awaitable<Result<void>> DataDirectory::prepare_recovery() {
-    return call(change(), server::prepare_recovery, files(), command_timeout_ / 6);
+    return call(change(), server::prepare_recovery, files(), command_timeout_ / 6,
+                clock_.wall() + 10 * command_timeout_);
 }
-asio::awaitable<Result<void>> DataDirectory::write_segment(Timeline timeline, Lsn begin, std::uint64_t segment_bytes,
-                                                           std::string wal) {
-    return call(change(), server::write_segment, settings_.data_dir, timeline, begin, segment_bytes, std::move(wal));
+asio::awaitable<Result<Lsn>> DataDirectory::end_of_last_segment(std::string directory, Timeline timeline) {
+    return call({}, server::end_of_last_segment, std::move(directory), timeline);
+}
+asio::awaitable<Result<void>> DataDirectory::write_segment(std::string directory, Timeline timeline, Lsn begin,
+                                                           std::uint64_t segment_bytes, std::string wal) {
+    return call(change(), server::write_segment, std::move(directory), timeline, begin, segment_bytes, std::move(wal));
 }
 asio::awaitable<Result<void>> DataDirectory::record_timeline(Timeline timeline, std::string history) {
     return call(change(), server::record_timeline, files(), timeline, std::move(history));

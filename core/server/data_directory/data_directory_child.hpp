@@ -41,8 +41,10 @@ class DataDirectory {
     // Empty: it is not there.
     asio::awaitable<Result<std::string>> read_wal(std::vector<Timeline> timelines, std::uint64_t segment_bytes,
                                                   Lsn from, std::uint64_t bytes);
-    asio::awaitable<Result<void>> write_segment(Timeline timeline, Lsn begin, std::uint64_t segment_bytes,
-                                                std::string wal);
+    // These two work on the data directory or on a clone.
+    asio::awaitable<Result<Lsn>> end_of_last_segment(std::string directory, Timeline timeline);
+    asio::awaitable<Result<void>> write_segment(std::string directory, Timeline timeline, Lsn begin,
+                                                std::uint64_t segment_bytes, std::string wal);
     asio::awaitable<Result<std::map<std::string, int>>> needed_settings();
     asio::awaitable<Result<void>> keep_upstream(std::string primary_conninfo);
     asio::awaitable<Result<std::string>> kept_upstream();

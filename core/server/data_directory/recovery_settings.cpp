@@ -10,6 +10,7 @@
 #include "server/data_directory/forked_segment.hpp"
 #include "server/data_directory/wal_archive.hpp"
 #include "server/data_directory/wal_files.hpp"
+#include "server/restore_wrapper.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -29,6 +30,22 @@ Timeline newest_known_timeline(const ServerFiles& place) {
     return newest;
 }
 
+// A standby asks the archive several times before it accepts connections, so it would not even vote. The agent resumes
+// the command once the server streams.
+Result<void> start_without_archive(const ServerFiles& place, const std::string& restore_command, WallTime expiry) {
+    constexpr int first_with_reload = 14;
+    const bool has_posix_shell = place.data_dir.starts_with('/');
+    if (!has_posix_shell || major_version(place.data_dir).value_or(0) < first_with_reload) return {};
+
+    const auto auto_conf = read_file(place.data_dir + "/postgresql.auto.conf");
+    if (!auto_conf) return fail(auto_conf.error());
+    const bool in_auto_conf = parameter_in(auto_conf->value_or(""), "restore_command").has_value();
+    auto wrapper = parse_wrapper(restore_command).value_or(RestoreWrapper{{}, restore_command, in_auto_conf, "0"});
+    wrapper.restriction = Restriction::skipped;
+    return set_parameters(place.data_dir, {{"restore_command", wrapper_text(wrapper, expiry)}});
+}
+
+// Error: timeout, if the archive hangs.
 Result<std::string> choose_target_timeline(const ServerFiles& place, const std::string& restore_command,
                                            milliseconds timeout) {
     if (restore_command.empty()) return "latest";
@@ -40,6 +57,7 @@ Result<std::string> choose_target_timeline(const ServerFiles& place, const std::
     const auto next = history_path(place, Timeline{known.value + 1});
     if (!exists(next).value_or(false)) {
         const auto history = read_from_archive(place, restore_command, base_name(next), timeout);
+        if (!history && history.error().code == ErrorCode::timeout) return history;
         if (!history) return "latest";
         // A standby asks a new primary for the history files of all timelines in between, foreign ones included.
         if (auto written = write_file(next, *history); !written) return fail(written.error());
@@ -61,30 +79,38 @@ Result<void> remove_targets_from_auto_conf(const std::string& data_dir) {
     return write_file(path, without_parameters(contents, set));
 }
 
+// The settings that would end the recovery, each with an empty value. Empty: the configuration cannot be read.
+std::optional<Parameters> overrides_needed(const ServerFiles& place) {
+    const std::string trigger = "promote_trigger_file";
+    std::vector<std::string> names{recovery_targets.begin(), recovery_targets.end()};
+    names.push_back(trigger);
+    const auto settings = ask_server_binary(place, names);
+    if (settings.empty()) return std::nullopt;
+
+    Parameters overrides;
+    for (const auto& [name, value] : settings) {
+        if (value.empty()) continue;
+        const auto as_file = (std::filesystem::path{place.data_dir} / value).string();
+        if (name != trigger || exists(as_file).value_or(true)) overrides.emplace_back(name, "");
+    }
+    return overrides;
+}
+
 }  // namespace
 
 Result<void> clear_recovery_targets(const ServerFiles& place) {
     if (auto removed = remove_targets_from_auto_conf(place.data_dir); !removed) return removed;
 
-    const std::string trigger = "promote_trigger_file";
-    std::vector<std::string> names{recovery_targets.begin(), recovery_targets.end()};
-    names.push_back(trigger);
-    Parameters overrides;
-    bool readable = false;
-    for (const auto& [name, value] : ask_server_binary(place, names)) {
-        readable = true;
-        if (value.empty()) continue;
-        const auto as_file = (std::filesystem::path{place.data_dir} / value).string();
-        if (name != trigger || exists(as_file).value_or(true)) overrides.emplace_back(name, "");
-    }
+    if (const auto overrides = overrides_needed(place)) return set_parameters(place.data_dir, *overrides);
 
     // PostgreSQL rejects a configuration with two targets, even if the second is empty. It may also be out of reach.
-    if (!readable)
-        for (const auto* name : recovery_targets) overrides.emplace_back(name, "");
-    return set_parameters(place.data_dir, overrides);
+    Parameters no_targets;
+    for (const auto* name : recovery_targets) no_targets.emplace_back(name, "");
+    if (auto cleared = set_parameters(place.data_dir, no_targets); !cleared) return cleared;
+    return set_parameters(place.data_dir, overrides_needed(place).value_or(Parameters{}));
 }
 
-Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout) {
+Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout, WallTime skip_archive_until) {
     const auto standby = exists(place.data_dir + "/standby.signal");
     if (!standby) return fail(standby.error());
     if (!*standby) return {};
@@ -92,7 +118,11 @@ Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout) {
     if (auto completed = complete_forked_segment(place.data_dir, place.bin_dir); !completed) return completed;
 
     const auto settings = configured_all(place, {"restore_command", "recovery_target_timeline"});
-    const auto target = choose_target_timeline(place, settings.at("restore_command"), timeout);
+    const auto& restore_command = settings.at("restore_command");
+    auto target = choose_target_timeline(place, restore_command, timeout);
+    if (!target && target.error().code == ErrorCode::timeout)
+        target =
+            start_without_archive(place, restore_command, skip_archive_until).map([] { return std::string{"latest"}; });
     if (!target) return fail(target.error());
     if (*target == settings.at("recovery_target_timeline")) return {};
     return set_parameters(place.data_dir, {{"recovery_target_timeline", *target}});

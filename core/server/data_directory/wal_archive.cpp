@@ -42,17 +42,18 @@ Result<void> run_wal_command(const ServerFiles& place, const std::string& comman
 
 }  // namespace
 
-std::optional<std::string> read_from_archive(const ServerFiles& place, const std::string& restore_command,
-                                             const std::string& name, milliseconds timeout) {
+Result<std::string> read_from_archive(const ServerFiles& place, const std::string& restore_command,
+                                      const std::string& name, milliseconds timeout) {
     const std::string temporary = "pgsql_tmp.pgcm-restored";  // a name that backup tools skip
     const auto path = place.data_dir + "/" + temporary;
-    if (restore_command.empty() || !remove_file(path)) return std::nullopt;
+    if (restore_command.empty()) return fail("there is no restore_command");
+    if (auto cleared = remove_file(path); !cleared) return fail(cleared.error());
 
     const auto restored = run_wal_command(place, restore_command, name, temporary, timeout);
     auto contents = read_wal_file(path);
     [[maybe_unused]] const auto removed = remove_file(path);
-    if (!restored || !contents) return std::nullopt;
-    return std::move(*contents);
+    if (!restored) return fail(restored.error());
+    return contents;
 }
 
 Result<std::vector<std::string>> unarchived_wal(const ServerFiles& place, const std::optional<TimelineSwitch>& fork) {

@@ -4,9 +4,9 @@
 
 namespace pgcm::server {
 
-// The contents of a file in the archive. Empty: restore_command failed or timed out.
-std::optional<std::string> read_from_archive(const ServerFiles& place, const std::string& restore_command,
-                                             const std::string& name, milliseconds timeout);
+// The contents of a file in the archive. Error: timeout, if restore_command hangs.
+Result<std::string> read_from_archive(const ServerFiles& place, const std::string& restore_command,
+                                      const std::string& name, milliseconds timeout);
 
 // The files in pg_wal that wait for the archiver, unless the running standby archives them itself. With `fork`, only
 // those that are wholly a part of the history up to there.

@@ -56,6 +56,17 @@ Result<std::vector<WalFile>> wal_files(const std::string& data_dir) {
     return files;
 }
 
+Result<Lsn> end_of_last_segment(const std::string& data_dir, Timeline timeline) {
+    const auto files = wal_files(data_dir);
+    if (!files) return fail(files.error());
+
+    Lsn end;
+    for (const auto& file : *files)
+        if (file.timeline == timeline) end = std::max(end, file.end);
+    if (end == Lsn{}) return fail(fmt::format("{} has no WAL of timeline {}", data_dir, to_string(timeline)));
+    return end;
+}
+
 Result<std::string> read_wal_file(const std::string& path) {
     constexpr std::size_t largest_segment = std::size_t{1} << 30U;
     auto contents = read_whole(path, largest_segment, Pipe::passed_over);

@@ -25,6 +25,9 @@ struct WalFile {
 // Sorted by name. Segments that were preallocated or recycled, and not written since, are left out.
 Result<std::vector<WalFile>> wal_files(const std::string& data_dir);
 
+// Where the last segment of that timeline ends.
+Result<Lsn> end_of_last_segment(const std::string& data_dir, Timeline timeline);
+
 Result<std::string> read_wal_file(const std::string& path);
 
 // Replaces the segment that begins at `begin` by this WAL, padded with zeros to `segment_bytes`.

@@ -200,13 +200,20 @@ Done Rejoin::by_clone_beside() {
     const bool was_primary = survey_.host.directory_role == DataDirectoryRole::primary;
     if (done && was_primary) done = co_await preserve_wal();
     if (done) done = co_await clone_into(*path, false);
-    Steps complete{
+    Steps configure{
         {"adopt", "copy this node's configuration into the clone", [&] { return data().adopt_configuration(*path); }},
         {"standby", "configure it as a standby of " + primary_.called(),
          [&] { return data().prepare_standby(*path, upstream()); }},
-        {"accept", "mark the clone as complete", [this] { return data().accept_clone(); }},
     };
-    if (done) done = co_await runner_.run(std::move(complete));
+    if (done) done = co_await runner_.run(std::move(configure));
+    if (done && streams_during_copy_ && clones_by_ == RejoinMethod::basebackup) {
+        done = co_await stop_local();
+        if (done)
+            done = co_await runner_.step("fetch_wal", "fetch the WAL that was written since the copy",
+                                         [&] { return complete_clone(*path); });
+    }
+    if (done)
+        done = co_await runner_.step("accept", "mark the clone as complete", [this] { return data().accept_clone(); });
     if (done) done = co_await stop_local();
     if (done) done = co_await preserve_wal();
     Steps replace{

@@ -82,14 +82,18 @@ std::optional<WalEnd> Rejoin::fork_by_numbers() const {
 }
 
 // pg_rewind would succeed, and the server would then wait for that WAL in vain.
-asio::awaitable<bool> Rejoin::primary_has_recycled(WalEnd fork) {
-    const auto later = std::ranges::upper_bound(history_, fork.timeline, {}, &TimelineSwitch::timeline);
+Done Rejoin::check_wal_after_fork() {
+    const auto fork = fork_by_numbers();
+    if (!fork || survey_.restore_command) co_return Result<void>{};
+
+    const auto later = std::ranges::upper_bound(history_, fork->timeline, {}, &TimelineSwitch::timeline);
     const auto timeline = later == history_.end() ? *facts_.timeline : later->timeline;
-    const WalEnd first_byte{timeline, Lsn{fork.lsn.value + 1}, fork.segment_bytes};
+    const WalEnd first_byte{timeline, Lsn{fork->lsn.value + 1}, fork->segment_bytes};
 
     constexpr std::string_view undefined_file = "58P01";
-    const auto read = co_await read_wal(site_, request_.upstream, first_byte, fork.lsn);
-    co_return !read && read.error().sqlstate == undefined_file;
+    const auto read = co_await read_wal(site_, request_.upstream, first_byte, fork->lsn);
+    if (read || read.error().sqlstate != undefined_file) co_return Result<void>{};
+    co_return fail(primary_.called() + " has already removed the WAL after the fork point " + to_string(fork->lsn));
 }
 
 // Why they parted earlier than pg_rewind would see; empty when they did not, or when the WAL to tell it by is gone:
@@ -99,8 +103,7 @@ asio::awaitable<std::string> Rejoin::against_the_fork() {
     if (!fork || !visible()) co_return "";
     const bool same_number = survey_.timeline == facts_.timeline;
     if (same_number && fork->timeline != survey_.timeline) reused_timeline_ = survey_.timeline;
-    if (!survey_.restore_command && co_await primary_has_recycled(*fork))
-        co_return primary_.called() + " has already removed the WAL after the fork point " + to_string(fork->lsn);
+    if (const auto kept = co_await check_wal_after_fork(); !kept) co_return kept.error().what;
 
     const std::vector<Timeline> timelines{*survey_.timeline, fork->timeline};
     for (const auto from : fork->beginnings()) {

@@ -10,9 +10,12 @@
 
 namespace pgcm::server {
 
+static bool is_of_postgres(RejoinMethod method) {
+    return method == RejoinMethod::rewind || method == RejoinMethod::basebackup;
+}
+
 std::string program_of(RejoinMethod method) {
-    const bool of_postgres = method == RejoinMethod::rewind || method == RejoinMethod::basebackup;
-    return (of_postgres ? "pg_" : "") + std::string{name_of(method)};
+    return (is_of_postgres(method) ? "pg_" : "") + std::string{name_of(method)};
 }
 
 Rejoin::Rejoin(asio::any_io_executor executor, Site& site, RejoinRequest request, OperationFile file)
@@ -169,6 +172,25 @@ asio::awaitable<Result<std::vector<RejoinMethod>>> Rejoin::possible() {
     co_return possible;
 }
 
+// A file that root has left in the primary's data directory fails pg_rewind and pg_basebackup alike, and only after the
+// local data is gone. Without the privileges of pg_rewind there is no way to tell.
+Done Rejoin::check_source_files() {
+    const auto may_read = co_await primary_.ask(
+        "SELECT pg_catalog.bool_and(pg_catalog.has_function_privilege('pg_catalog.' || f, 'EXECUTE')) FROM"
+        " pg_catalog.unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',"
+        " 'pg_read_binary_file(text, bigint, bigint, boolean)']) f");
+    if (!may_read || may_read->single() != "t") co_return Result<void>{};
+
+    const auto read = co_await primary_.ask(
+        "SELECT pg_catalog.pg_read_binary_file(f, 0, 0, true) FROM pg_catalog.pg_ls_dir('.', true, false) f"
+        " WHERE f NOT LIKE 'pgsql\\_tmp%' AND NOT (pg_catalog.pg_stat_file(f, true)).isdir");
+    constexpr std::string_view insufficient_privilege = "42501";
+    source_unreadable_ = !read && read.error().sqlstate == insufficient_privilege;
+    if (!source_unreadable_) co_return Result<void>{};
+    co_return fail(ErrorCode::refused, primary_.called() + " cannot be copied: " + read.error().message,
+                   "on " + request_.to.str() + ", remove that file from the data directory, or let the server read it");
+}
+
 // The least that is enough, and where it does not come to stream, the next.
 Done Rejoin::by_any_method() {
     std::string reason = "another method was requested";
@@ -183,6 +205,11 @@ Done Rejoin::by_any_method() {
     }
     const auto methods = co_await possible();
     if (!methods) co_return fail(methods.error());
+    // A backup tool, a site's own command or a standby may do without the primary's files.
+    const bool needs_primary = methods->back() == RejoinMethod::basebackup && settings().commands.basebackup.empty() &&
+                               !request_.copied && std::ranges::all_of(*methods, is_of_postgres);
+    if (needs_primary)
+        if (auto readable = co_await check_source_files(); !readable) co_return readable;
     for (std::size_t i = 0;; ++i) {
         auto done = co_await by(methods->at(i));
         const bool last = i + 1 == methods->size();
@@ -339,7 +366,9 @@ asio::awaitable<Result<OperationReport>> Rejoin::run(std::optional<OperationFile
 
     // A requested clone failed beside a standby that is intact. The file would exclude that standby from elections.
     const bool intact = streams_during_copy_ && !stopped_ && request_.method != Method::automatic;
-    if (!report && intact && report.error().code != ErrorCode::interrupted) (void)co_await data().remove_operation();
+    const bool has_changed_nothing = intact || (source_unreadable_ && !previous && !stopped_);
+    if (!report && has_changed_nothing && report.error().code != ErrorCode::interrupted)
+        (void)co_await data().remove_operation();
     co_return report;
 }
 

@@ -27,6 +27,7 @@ class Rejoin {
     asio::awaitable<std::string> against_clone(RejoinMethod method);
     asio::awaitable<std::string> hazard_of(RejoinMethod method);
     asio::awaitable<Result<std::vector<RejoinMethod>>> possible();
+    Done check_source_files();
     Done by_any_method();
     Done retry_clone();
     Done by(RejoinMethod method);
@@ -47,7 +48,7 @@ class Rejoin {
     asio::awaitable<std::string> against_reattaching();
     std::optional<WalEnd> fork_by_numbers() const;
     asio::awaitable<std::string> against_the_fork();
-    asio::awaitable<bool> primary_has_recycled(WalEnd fork);
+    Done check_wal_after_fork();
     Done mark_unusable(std::string why);
 
     // preserve_wal.cpp
@@ -97,7 +98,9 @@ class Rejoin {
 
     // fetch_wal.cpp
     asio::awaitable<Result<Lsn>> flush_primary_wal();
-    Detail fetch_wal_since(Lsn begin);
+    Detail fetch_wal_since(Lsn begin, std::string directory);
+    Detail complete_rewind();
+    Detail complete_clone(std::string directory);
 
     // verify_streaming.cpp
     // What one end tells of the stream; an end that the role may not see into, or that lets nobody in, is hidden.
@@ -150,9 +153,10 @@ class Rejoin {
     bool streams_during_copy_ = false;                 // the old standby runs, and uses this node's slot
     bool stopped_ = false;                             // this attempt has stopped the server
     bool wal_preserved_ = false;
-    bool goes_on_ = false;    // a restore that was interrupted
-    bool cloned_ = false;     // in place, by the rehearsal: there was nothing in the way
-    bool untouched_ = false;  // pg_rewind failed, but before it changed anything
+    bool source_unreadable_ = false;  // the attempt ended before it changed anything, and does not count
+    bool goes_on_ = false;            // a restore that was interrupted
+    bool cloned_ = false;             // in place, by the rehearsal: there was nothing in the way
+    bool untouched_ = false;          // pg_rewind failed, but before it changed anything
 };
 
 }  // namespace pgcm::server

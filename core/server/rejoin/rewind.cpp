@@ -220,6 +220,7 @@ Done Rejoin::by_rewind() {
     if (done)
         done = co_await runner_.step("checkpoint", "run a checkpoint on " + primary_.called(),
                                      [this] { return checkpoint_primary(); });
+    if (done && visible()) done = co_await check_wal_after_fork();  // the checkpoint may have removed it
     if (done && was_standby) done = co_await stop_local();
     if (done) done = co_await preserve_wal();
     Steps steps;
@@ -245,7 +246,7 @@ Done Rejoin::by_rewind() {
         done = co_await runner_.step("restore", "restore the configuration and the WAL", [this] { return restore(); });
         if (done)
             done = co_await runner_.step("fetch_wal", "fetch the WAL that was written during the rewind",
-                                         [this] { return fetch_wal_since(facts_.lsn.value_or(Lsn{})); });
+                                         [this] { return complete_rewind(); });
         if (done)
             done = co_await runner_.step("standby", "configure it as a standby of " + primary_.called(),
                                          [this] { return make_standby(); });
