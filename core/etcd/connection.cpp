@@ -153,7 +153,9 @@ Failure lost_connection(const error_code& error, bool uses_tls) {
     if (error.category() == asio::error::get_ssl_category())
         return {Reach::rejecting,
                 "etcd rejected the TLS session: " + error.message() + "; check lease.cert and lease.key"};
-    const std::string_view question = uses_tls ? "does it require a client certificate?" : "does it expect https://?";
+    // A reset may overtake that alert.
+    const std::string_view question =
+        uses_tls ? "does it accept the client certificate of lease.cert and lease.key?" : "does it expect https://?";
     return {Reach::refused, fmt::format("{}: {}; {}", no_response, error.message(), question)};
 }
 
