@@ -90,7 +90,7 @@ class BadInput(Scenario):
     def test_files_that_cannot_be_read(self):
         missing = run(PGCM, "status", "-c", "/nowhere/pgcm.toml").expect(2)
         self.assertIn("/nowhere/pgcm.toml", missing.err)
-        self.assertIn("/", run(PGCM, "status", "-c", self.cluster.base).expect(2).err)
+        self.assertIn(str(self.cluster.base), run(PGCM, "probe", "-c", self.cluster.base).expect(2).err)
         self.file.write_bytes(b"\xff\xfe\x00broken")
         self.assertIn(str(self.file), run(PGCM, "status", "-c", self.file).expect(2).err)
 
