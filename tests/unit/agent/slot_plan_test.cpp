@@ -139,6 +139,11 @@ TEST_F(SlotPlanTest, the_slot_of_a_removed_node_expires_under_any_name_and_after
     EXPECT_EQ(steps(), "expire c");
 }
 
+TEST_F(SlotPlanTest, the_slot_of_a_removed_node_is_not_copied) {
+    a().slots.push_back(idle_slot("pgcm_removed", 10));
+    EXPECT_EQ(steps(), "");
+}
+
 TEST_F(SlotPlanTest, a_cascaded_node_is_followed_on_its_relay) {
     auto& cascaded = policy.copies.emplace_back(NodePolicy{NodeName::make("d").value(), 100, false, {}});
     cascaded.follows = c().node;
