@@ -5,6 +5,7 @@
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/promises.hpp"
 #include "failover/sickness.hpp"
 
 namespace pgcm::failover {
@@ -150,6 +151,11 @@ void return_to(DecisionContext& context, const Observation& primary) {
         if (context.under_lease()) context.act(ActionKind::start_as_standby, context.local.node);
         return;
     }
+    // The marker tells which commits this node may have acknowledged, should the primary be lost during the rewind.
+    if (context.state.by_promises && !term_of(primary)) {
+        context.look_again(context.view.at + soon);
+        return context.say(Rule::mark_awaited, primary.node);
+    }
     context.say(Rule::former_primary_rejoins, context.local.node, {{"primary", primary.node.str()}});
     context.act(ActionKind::rejoin, primary.node, std::string(context.state.promoted_itself ? lost_conflict : ""));
 }
@@ -206,6 +212,9 @@ void start_under_lease(DecisionContext& context) {
     const auto back_at = state.local_ran_at.value_or(context.down_since()) + looks;
     if (is_unfit(view, state) && has_lease(context) && view.at < back_at)
         return context.wait(Rule::hand_over_after_crash, back_at);
+    // After a short outage of the network, a renewal spares the cluster an election and a rewind.
+    if (!has_lease(context) && can_renew_lease(context))
+        return context.wait(Rule::lease_renewed_first, *view.lease->valid_until);
     if (!has_lease(context)) {
         context.say(Rule::waits_as_standby, local.node);
         return context.act(ActionKind::start_as_standby, local.node);

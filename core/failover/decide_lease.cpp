@@ -20,14 +20,22 @@ std::optional<NodeName> holder_elsewhere(const DecisionContext& context) {
     return holder == context.view.local ? std::nullopt : holder;
 }
 
-// The voters that could give their vote to this node now. The lock of a holder that nobody reaches may become free.
+// A holder that nobody reaches loses its locks. A worse candidate without a majority gives them up; if both did, they
+// could take and release their own locks in lockstep for ever.
+bool may_become_free(const Vote& vote, const View& view, const Policy& policy) {
+    const auto* holder = view.find(*vote.holder);
+    if (holder == nullptr) return false;
+    if (holder->reach != Reach::accepting) return true;
+    return holder->role == Role::standby && vote.term == 0 && better(*view.local_node(), *holder, policy);
+}
+
+// The voters that could give their vote to this node now.
 int within_reach(const View& view, const Policy& policy) {
     int count = 0;
     for (const auto* voter : view.voters()) {
         if (!can_vote(*voter, view, policy)) continue;
         const bool open = !voter->vote || !voter->vote->holder || voter->vote->holder == view.local;
-        const auto* holder = open ? nullptr : view.find(*voter->vote->holder);
-        if (open || (holder != nullptr && holder->reach != Reach::accepting)) ++count;
+        if (open || may_become_free(*voter->vote, view, policy)) ++count;
     }
     return count;
 }
@@ -55,6 +63,13 @@ bool fence(DecisionContext& context, Rule rule, std::optional<NodeName> node = {
     if (rule == Rule::higher_term || rule == Rule::lease_held_elsewhere)
         context.decision.fence_at = context.view.at + moment - context.policy.fence_margin / 2;
     context.decision.look_again_at.reset();
+    return true;
+}
+
+// A fence begins before the lease ends. Until then no other agent can count its votes, so they may still be renewed.
+bool fence_for_expiry(DecisionContext& context, Facts facts = {}) {
+    fence(context, Rule::lease_expires, context.local.node, std::move(facts));
+    if (can_renew_lease(context)) wish(context, LeaseWishKind::keep);
     return true;
 }
 
@@ -196,11 +211,16 @@ bool has_lease(const DecisionContext& context) {
     return is_valid(*lease, context.policy, context.view.at);
 }
 
+bool can_renew_lease(const DecisionContext& context) {
+    const auto& lease = context.view.lease;
+    return lease && lease->valid_until > context.view.at && !lease->slept && higher_term(context) == 0;
+}
+
 bool fences(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     if (!context.under_lease() || !state.serving_since || !view.lease || state.hands_over_to) return false;
     const auto& lease = *view.lease;
-    if (state.fencing_since) return fence(context, Rule::lease_expires, local.node);
+    if (state.fencing_since) return fence_for_expiry(context);
     if (lease.slept) return fence(context, Rule::host_slept, local.node);
     if (const auto term = higher_term(context); term > 0 && lease.term > 0)
         return fence(context, Rule::higher_term, {}, terms(term, lease));
@@ -209,7 +229,7 @@ bool fences(DecisionContext& context) {
     if (is_superseded(context)) return fence(context, Rule::standbys_parted, local.node);
     if (!lease.valid_until) return fences_unleased(context);
     const Fact left{"left_ms", to_ms(*lease.valid_until - view.at).count()};
-    if (view.at >= fence_time(context)) return fence(context, Rule::lease_expires, local.node, {left});
+    if (view.at >= fence_time(context)) return fence_for_expiry(context, {left});
     if (gave_up_on(context)) return fence(context, Rule::start_timed_out, local.node);
     auto facts = vote_facts(context);
     facts.push_back(left);
@@ -222,8 +242,9 @@ void keep_what_is_held(DecisionContext& context) {
     // A server that is down goes on with the lease that it died with, or with none: another one may have led since.
     const bool seeks = context.local.reach == Reach::accepting;
     const bool locked = seeks && context.view.lease && context.view.lease->locked_since && !context.view.lease->slept;
-    if (!context.under_lease() || !(locked || has_lease(context))) return;
-    wish(context, has_lease(context) ? LeaseWishKind::keep : LeaseWishKind::seek);
+    const bool keeps = seeks ? has_lease(context) : can_renew_lease(context);
+    if (!context.under_lease() || !(locked || keeps)) return;
+    wish(context, keeps ? LeaseWishKind::keep : LeaseWishKind::seek);
     if (has_lease(context)) context.decision.fence_at = fence_time(context);
 }
 

@@ -51,6 +51,8 @@ bool waits_after_failure(DecisionContext& context, ActionKind kind);
 bool fences(DecisionContext& context);
 // The agent has the lease, with the margin left that a fence needs.
 bool has_lease(const DecisionContext& context);
+// The lease has not ended, though it may be too short to act on.
+bool can_renew_lease(const DecisionContext& context);
 // For a server that is about to lead: has_lease(), and all else that PROTOCOL.md, "Becoming primary", 6 and 7 ask for.
 // Otherwise says what is missing, and wishes for it.
 bool may_lead(DecisionContext& context);

@@ -140,7 +140,8 @@ void Agent::look_at_host() {
             seen.directory_role = server.standby_signal ? DataDirectoryRole::standby : DataDirectoryRole::primary;
             seen.timeline = server.timeline;
             seen.system_identifier = the_system;
-            seen.redo = server.life % 3 == 0 ? lsn_of(0) : Lsn{};  // a short or a long crash recovery
+            // A short or a long crash recovery.
+            seen.redo = server.shut_down || server.life % 3 == 0 ? lsn_of(0) : Lsn{};
             seen.rewinding = server.rewinding;
             if (server.rewinding) seen.acknowledged = server.acknowledged;
         }

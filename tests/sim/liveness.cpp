@@ -31,6 +31,14 @@ void World::jam_server(FaultKind kind, int node) {
     s.orphaned = true;
 }
 
+// Its newest WAL lacks the promotion marker, and none of the others has kept the WAL to compare it with.
+static bool has_unknowable_term(const World& world, const Server& server, const std::vector<const Server*>& others) {
+    const auto marker = server.mark();
+    if (marker && world.marks[static_cast<std::size_t>(*marker)].timeline == server.timeline) return false;
+    return std::ranges::all_of(
+        others, [&](const Server* other) { return other == &server || other->oldest_kept > server.wal.size(); });
+}
+
 // The standstills that docs/failover.md lists.
 bool World::could_lose_commit() const {
     std::vector<const Server*> intact;
@@ -42,6 +50,18 @@ bool World::could_lose_commit() const {
         const auto newest = std::ranges::max(servers, {}, &Server::timeline).timeline;
         return std::ranges::none_of(intact, [&](const Server* s) { return s->timeline == newest; });
     }
+
+    // Such a node may have acknowledged commits of a primary that the others have never seen.
+    const auto knows_term = [&](const Server* s) {
+        return agents[static_cast<std::size_t>(s->number)]
+                       ->failover()
+                       .state()
+                       .follows.value_or(PromotionMark{})
+                       .timeline == s->timeline ||
+               !has_unknowable_term(*this, *s, intact);
+    };
+    const auto known = std::ranges::count_if(intact, knows_term);
+    if (known < std::ssize(intact) && known <= nodes() / 2) return true;
 
     // A repair has overwritten the last copy that the majority had.
     return std::ranges::none_of(intact, [&](const Server* s) {

@@ -94,7 +94,9 @@ bool World::strike_order(const Fault& fault, int node) {
         order.pause = Pause{"me", "", now, by_itself ? std::optional<WallTime>(until) : std::nullopt};
         if (!by_itself) schedule.after(fault.lasts, [this, host = fault.other % nodes()] { resume(host); });
     }
-    if (order.switchover && all_is_well(node)) expect_switchover(*order.switchover);
+    // A request may expire before the next probe has seen it and the target has been asked.
+    const bool lasts_long_enough = fault.lasts >= setting.scan_period + 2 * setting.round_trip;
+    if (order.switchover && lasts_long_enough && all_is_well(node)) expect_switchover(*order.switchover);
     keep(node, std::move(order));
     return true;
 }

@@ -48,6 +48,7 @@ struct Server {
     bool rewinding = false;                // a rewind died half-way: not to be started
     std::optional<Progress> acknowledged;  // as noted in the marker of that rewind
     bool orphaned = false;                 // a backend of the dead postmaster still runs, and prevents a start
+    bool shut_down = false;                // its last stop wrote a checkpoint
     bool logins_fail = false;              // its shared memory was removed
     unsigned life = 0;                     // counts starts and ends of the postmaster
     bool promoting = false;

@@ -123,6 +123,7 @@ void World::kill_server(int node) {
     if (s.state == ServerState::down) return;
     s.state = ServerState::down;
     s.stopped_at = schedule.now();
+    s.shut_down = false;
     s.received.reset();
     ++s.life;
     s.promoting = false;
@@ -153,13 +154,17 @@ void World::stop_server(int node, bool immediately, std::function<void()> stoppe
     if (s.state == ServerState::down) return schedule.after(0ms, std::move(stopped));
     const auto takes = immediately ? std::min(host(node).stop_takes, Time{100ms}) : host(node).stop_takes;
     // A session that waits for a standby, or one that is stuck, holds a fast stop up; others may commit meanwhile.
-    schedule.after(takes, [this, node, life = s.life, boots = host(node).boots, stopped = std::move(stopped)] {
-        if (host(node).boots != boots) return;
-        on_host(node, [this, node, life, stopped] {
-            if (server(node).life == life) kill_server(node);
-            stopped();
-        });
-    });
+    schedule.after(takes,
+                   [this, node, life = s.life, boots = host(node).boots, immediately, stopped = std::move(stopped)] {
+                       if (host(node).boots != boots) return;
+                       on_host(node, [this, node, life, immediately, stopped] {
+                           if (server(node).life == life) {
+                               kill_server(node);
+                               server(node).shut_down = !immediately;
+                           }
+                           stopped();
+                       });
+                   });
 }
 
 bool World::start_server(int node) {
