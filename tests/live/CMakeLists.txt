@@ -34,6 +34,9 @@ pgcm_live_files(liveness ${liveness})
 pgcm_live_files(liveness link_outage networks new_addresses own_files slow_network NEEDS root)
 pgcm_live_test(removal GROUP liveness NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
 
+pgcm_live_files(liveness mixed_releases NEEDS hosts)
+set_tests_properties(live_mixed_releases PROPERTIES RUN_SERIAL TRUE)  # it builds the latest release
+
 set(membership admin cluster_config init_durability membership_change recover witness)
 pgcm_live_files(membership ${membership})
 pgcm_live_files(membership admin_hosts recover_hosts NEEDS hosts)

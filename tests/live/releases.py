@@ -8,6 +8,7 @@ from host_image import SOURCE
 from processes import run
 
 PREVIOUS = "1b31de0"
+LATEST = "4f6372c"
 CACHE = SOURCE / "build/releases"
 
 
