@@ -50,7 +50,7 @@ at 8999ms ask a: nothing
   look again in 1ms
 at 9s ask a: fence a
     lease_expires  a  left 3s
-  holds no vote
+  keeps the lease above term 3
   fence now
 at 14s ask a: fence a
     lease_expires  a  left -2s

@@ -1,5 +1,5 @@
-# A candidate with a single vote does not promote. One that finds the votes in the hands of another candidate in view
-# waits for that one, whatever it holds itself.
+# A candidate with a single vote does not promote. It does not give up for a single lock of a worse candidate. One that
+# finds a majority in the hands of another candidate in view waits for that one, whatever it holds itself.
 cluster quorum=majority ttl=10s
   a primary 0/5000
   b standby 0/5000 follows a
@@ -26,9 +26,9 @@ at 13s ask b: nothing
     1  c  better_standby  timeline 1, lsn 0/5000, best b, best_timeline 1, best_lsn 0/5000
 at 13500ms ask b: nothing
     no_primary
-    best_standby        b  timeline 1, lsn 0/5000
-    lease_out_of_reach     within_reach 1, needed 2
-  holds no vote
+    best_standby  b  timeline 1, lsn 0/5000
+    lease_sought     votes 0, needed 2
+  seeks the lease above term 0
   candidates
     -  a  not_accepting   reach silent, message 'timeout expired'
     0  b  best_standby    timeline 1, lsn 0/5000

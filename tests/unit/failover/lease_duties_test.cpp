@@ -57,13 +57,22 @@ TEST_F(FencingDuty, AppliesOnlyUnderMajorityQuorum) {
 }
 
 TEST_F(FencingDuty, OverridesTheLeaseRequestAndAllTimers) {
-    view.at = fence_deadline();
+    view.at = *view.lease->valid_until;
     auto expired = context();
     wish(expired, LeaseWishKind::keep);
     expired.look_again(view.at + 1s);
     ASSERT_TRUE(fences(expired));
     EXPECT_EQ(expired.decision.wish.kind, LeaseWishKind::none);
     EXPECT_FALSE(expired.decision.look_again_at);
+}
+
+TEST_F(FencingDuty, LeavesALeaseThatHasNotEndedToBeRenewed) {
+    for (const auto at : {fence_deadline(), *view.lease->valid_until - 1ms}) {
+        view.at = at;
+        ASSERT_TRUE(apply(fences));
+        EXPECT_EQ(decision.wish.kind, LeaseWishKind::keep);
+        EXPECT_EQ(decision.fence_at, fence_deadline());
+    }
 }
 
 TEST_F(FencingDuty, FollowsFromAHigherTermOfAnotherAgentOnly) {

@@ -333,6 +333,10 @@ TEST_F(ProxyRequestTest, AVoteCountsFromItsRequestOn) {
     run(1min, [] {});
     EXPECT_TRUE(begins(ActionKind::fence));
     EXPECT_EQ(last.turn->view.lease->valid_until, requested_at + failover.policy().lease_ttl);
+    EXPECT_TRUE(status().proxy_request) << "the lease may still be renewed";
+
+    now = requested_at + failover.policy().lease_ttl;
+    turn();
     EXPECT_FALSE(status().proxy_request);
 }
 
