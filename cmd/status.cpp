@@ -10,6 +10,8 @@
 #include "commands/health_wait.hpp"
 #include "exit.hpp"
 #include "failover/alerts.hpp"
+#include "failover/promises.hpp"
+#include "failover/proxy_vote.hpp"
 #include "fleet.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
@@ -22,6 +24,12 @@
 
 namespace pgcm::cmd {
 namespace {
+
+// Unlike the agent, a command knows the local node's vote only from its status message.
+void show_proxy_votes(View& view, const Policy& policy) {
+    const auto own = view.local ? failover::word_of(*view.local, view, policy) : std::nullopt;
+    failover::show_proxy_votes(view, policy, own.value_or(Word{}).proxy_vote);
+}
 
 namespace asio = boost::asio;
 
@@ -51,6 +59,7 @@ class Show {
         for (;;) {
             co_await observer.prober().look_once(inventory_);
             screen_.view = observer.view();
+            show_proxy_votes(screen_.view, config_.policy);
             screen_.alerts = failover::assess(screen_.view, config_.policy);
             screen_.verdict = failover::verdict(screen_.view, screen_.alerts);
             looked_ = true;
@@ -174,8 +183,9 @@ std::string shown(const View& view, const Alerts& alerts, Verdict verdict, const
     return flags.saved ? status : output::with_guarantee(status, guarantee, Layout::indented);
 }
 
-Result<int> show(const View& view, const Policy& policy, const StatusFlags& flags, const Options& options,
+Result<int> show(View view, const Policy& policy, const StatusFlags& flags, const Options& options,
                  const std::optional<server::DiskUse>& disk = {}) {
+    show_proxy_votes(view, policy);
     auto alerts = failover::assess(view, policy);
     if (const auto full = disk ? monitor::alert_of(*disk, view.local) : std::nullopt) alerts.push_back(*full);
     const auto verdict = failover::verdict(view, alerts);

@@ -141,7 +141,7 @@ VoteCount count_votes(const View& view, std::size_t voters) {
     votes.needed = majority_of(voters);
     int seen = 0;
     const auto count = [&](const Observation& voter) {
-        if (voter.reach != Reach::accepting || !voter.vote) return;
+        if (!voter.vote) return;  // a node under repair has one although its server is down
         ++seen;
         const auto& holder = voter.vote->holder;
         if (!holder) return void(++(voter.vote->stranger ? votes.strangers : votes.free));

@@ -69,6 +69,8 @@ class Repair(RepairScenario):
             self.boot_with_held_rewind(self.primary)
             self.assert_keeps_role(third, "primary", 2 * LEASE_TTL)
             self.assertNotIn("lease_no_majority", self.alerts(third))
+            for node in (third, self.primary):
+                self.assertEqual(self.cluster.status(node)["majority"]["holder"], third.name)
             self.held.release()
             clients.wait_rows(20, third)
 
