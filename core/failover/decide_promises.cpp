@@ -255,6 +255,12 @@ bool was_outbid(DecisionContext& context) {
     return true;
 }
 
+// A candidate with more WAL would not promise to this one, and gets no promise while nobody can connect to it. Over a
+// slow link, outbidding it would take the promises from this node for ever.
+bool asks_in_vain(const Observation& node, const Word& word, const Progress& own) {
+    return node.reach != Reach::accepting && word.promise && word.promise->to == node.node && word.reached > own;
+}
+
 // The term that this node asks for: a new one for each primary that is lost, and where anybody has gone beyond the
 // last.
 Term term_to_ask(const DecisionContext& context, const Progress& own) {
@@ -275,8 +281,9 @@ Term term_to_ask(const DecisionContext& context, const Progress& own) {
     }
     for (const auto& node : view.nodes) {
         const auto word = node.node == local.node ? std::nullopt : word_of(node.node, view, policy);
-        if (word) others = std::max(others, word->above);
-        if (word && word->promise && word->promise->to != local.node) others = std::max(others, word->promise->term);
+        if (!word || asks_in_vain(node, *word, own)) continue;
+        others = std::max(others, word->above);
+        if (word->promise && word->promise->to != local.node) others = std::max(others, word->promise->term);
     }
     return asks && state.asked > others ? state.asked : highest_term(view, state, policy) + 1;
 }

@@ -43,6 +43,21 @@ TEST_F(TheCandidatesTerm, ExceedsEveryPromotionMarker) {
     EXPECT_EQ(decide().promises, promise(7, "b"));
 }
 
+TEST_F(TheCandidatesTerm, DoesNotOutbidACandidateThatIsAheadAndUnreachable) {
+    const auto term_beside = [&](const std::string& status) {
+        b().rules[agent_session(called("a"))] = "quorum | promises misses_primary above=8 " + status;
+        return decide().promises;
+    };
+    EXPECT_FALSE(term_beside("promise=8:a wal=5:0/5001"));
+    EXPECT_EQ(term_beside("promise=8:a wal=5:0/5000"), promise(9, "b"));
+    EXPECT_EQ(term_beside("promise=8:c wal=5:0/5001"), promise(9, "b"));
+    EXPECT_EQ(term_beside("wal=5:0/5001"), promise(9, "b"));
+
+    says("c", "promises misses_primary above=6 promise=6:c wal=5:0/5001");
+    policy.nodes[2].nofailover = true;
+    EXPECT_EQ(term_beside("promise=8:a wal=5:0/5001"), promise(9, "b"));
+}
+
 TEST_F(TheCandidatesTerm, ExceedsWhatBindsAnotherNode) {
     says("c", "promises misses_primary above=6");
     EXPECT_EQ(decide().promises, promise(7, "b"));
