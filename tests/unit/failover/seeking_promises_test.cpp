@@ -44,6 +44,7 @@ TEST_F(TheCandidatesTerm, ExceedsEveryPromotionMarker) {
 }
 
 TEST_F(TheCandidatesTerm, DoesNotOutbidACandidateThatIsAheadAndUnreachable) {
+    pass(1s);  // the time that any other candidate gets
     const auto term_beside = [&](const std::string& status) {
         b().rules[agent_session(called("a"))] = "quorum | promises misses_primary above=8 " + status;
         return decide().promises;
