@@ -51,7 +51,8 @@ TEST_F(BehindANofailoverStandby, IsNotPromotedBeforeItHasAllOfThatWal) {
 
     b().received = ahead;
     EXPECT_TRUE(plans(ActionKind::detach)) << "so that its next timeline can only be its own";
-    detach_for_promise();
+    b().detached = true;
+    b().upstream.reset();
     EXPECT_TRUE(plans(ActionKind::promote));
 }
 

@@ -130,6 +130,21 @@ TEST_F(LeaseAttempt, ALoserReleasesItsLocksEvenIfTheBackoffIsOver) {
     EXPECT_EQ(send(a).kind, QuestionKind::release);
 }
 
+TEST_F(LeaseAttempt, TheNextOneBeginsWhenTheBackoffEnds) {
+    lose_attempt();
+    now = rules.due(b).value();
+    EXPECT_EQ(send(b).kind, QuestionKind::take);
+}
+
+TEST_F(LeaseAttempt, AQuietOneWritesItsTermAsSoonAsItMay) {
+    seek_quietly();
+    settle();
+    ASSERT_EQ(voters[a].promised, 0U);
+    wish(seek);
+    settle();
+    EXPECT_EQ(voters[a].promised, 1U);
+}
+
 TEST_F(LeaseAttempt, TheBackoffIsRandom) {
     const auto retry_at = [](double random) {
         Round loser(three());
