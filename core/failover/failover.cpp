@@ -157,7 +157,7 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
         waiting_.assign(actions.begin() + 1, actions.end());
         std::erase_if(waiting_, [&](const Action& next) { return !is_ready_for(next, turn.view); });
         if (actions.front().kind == ActionKind::give_way) state_.gave_way = turn.view.taken_at;
-        if (actions.front().kind == ActionKind::promote) highest_seen_ = highest_term(turn.view, state_, policy_);
+        highest_seen_ = highest_term(turn.view, state_, policy_);
         begin(std::move(actions.front()), now, out);
     }
     look_again_at_ = turn.decision.look_again_at;

@@ -51,6 +51,20 @@ TEST(APromotionWithoutALease, TakesATermAboveAllThatItsAgentHasSeen) {
     EXPECT_EQ(agent.failover.promotion_term(agent.now), 6U);
 }
 
+TEST(APromotionWithoutALease, TakesThatTermBehindAnotherActionToo) {
+    SteppedAgent agent(Quorum::any);
+    agent.be_standby_of_b();
+    agent.b().mark = PromotionMark{"b", Timeline{1}, 5};
+    agent.stream_from_b();
+    agent.turn();
+    agent.b().reach = Reach::refused;
+    agent.turn();
+    agent.now += agent.failover.policy().failover_after;
+    agent.local().wal_retrieve_retry_interval = "5s";
+    agent.begin(ActionKind::set_retry_interval);
+    EXPECT_EQ(agent.failover.promotion_term(agent.now), 6U);
+}
+
 using Announcing = StrictCluster;
 
 TEST_F(Announcing, ACandidateThatCannotEndItsStreamFromAStandbyIsPromotedUnannounced) {
