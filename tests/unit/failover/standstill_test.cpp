@@ -79,6 +79,17 @@ TEST_F(Standstill, ASlotThatAnAgentKeepsForAPromotionRaisesNoAlert) {
     EXPECT_EQ(alerts(), 0);
 }
 
+TEST_F(Standstill, AWitnessIsUnreachableOnlyAfterAProbeHasFailed) {
+    policy.witnesses = {called("w")};
+    view.witnesses.emplace_back().node = called("w");
+    const auto alerts = [&] {
+        return std::ranges::count(assess(view, policy), AlertCode::witness_unreachable, &Alert::code);
+    };
+    EXPECT_EQ(alerts(), 0);
+    view.witnesses[0].reach = Reach::silent;
+    EXPECT_EQ(alerts(), 1);
+}
+
 // Nothing has arrived at b for 3 s, and the primary a has more WAL.
 struct SilentStream : StrictCluster {
     SilentStream() {
