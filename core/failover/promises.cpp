@@ -143,10 +143,10 @@ void note_upstream(State& state, const Observation& local, const Observation& pr
 // timeline can arrive before the announcement.
 static bool has_timeline_of_promotion(const Observation& local, const Observation& candidate, Term term) {
     // As its own server shows it, so that the announcement is as old as the candidate's timeline.
-    const auto status = candidate.rules.find(agent_session(candidate.node));
+    const auto session = agent_session(candidate.node);
     const bool is_announced =
-        status != candidate.rules.end() && read_word(word_in(status->second), {}).promotes == term;
-    if (!local.timeline || !candidate.timeline) return false;
+        candidate.rules.contains(session) && read_word(word_in(candidate.rules.at(session)), {}).promotes == term;
+    if (!candidate.timeline) return false;
     if (candidate.role == Role::standby) return is_announced && local.timeline > candidate.timeline;
     return local.timeline == candidate.timeline && (is_announced || term_of(candidate) == term);
 }

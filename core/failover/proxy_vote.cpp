@@ -59,7 +59,7 @@ bool ProxyVoter::track_lock(const View& view, const State& state, const Policy& 
     // In a gap of lease.ttl between two probes, another agent's lock could have become a vote.
     const bool has_gap = !checked_at_ || local.asked_at - *checked_at_ >= policy.lease_ttl;
     if (has_gap) holder_.reset();
-    if (has_gap || !closed || !closed_) given_at_ = view.at;
+    if (has_gap || !closed_) given_at_ = view.at;
     closed_ = closed;
 
     if (local.reach == Reach::accepting) {
@@ -147,13 +147,7 @@ void show_proxy_votes(View& view, const Policy& policy, const std::optional<Prox
 }
 
 bool is_repairing(const Observation& node, const View& view, const Policy& policy) {
-    // Nearly every status message lacks it, and this is asked for each decision.
-    const auto mentions_repair = [](const Observation& server) {
-        return std::ranges::any_of(
-            server.rules, [](const auto& entry) { return entry.second.find(" repairing") != std::string::npos; });
-    };
-    return std::ranges::any_of(view.nodes, mentions_repair) &&
-           word_of(node.node, view, policy).value_or(Word{}).repairing;
+    return word_of(node.node, view, policy).value_or(Word{}).repairing;
 }
 
 bool can_vote(const Observation& voter, const View& view, const Policy& policy) {
