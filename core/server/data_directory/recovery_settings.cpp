@@ -57,7 +57,7 @@ Result<std::string> choose_target_timeline(const ServerFiles& place, const std::
     const auto next = history_path(place, Timeline{known.value + 1});
     if (!exists(next).value_or(false)) {
         const auto history = read_from_archive(place, restore_command, base_name(next), timeout);
-        if (!history && history.error().code == ErrorCode::timeout) return history;
+        if (!history && history.error().code == ErrorCode::timeout) return fail(history.error());
         if (!history) return "latest";
         // A standby asks a new primary for the history files of all timelines in between, foreign ones included.
         if (auto written = write_file(next, *history); !written) return fail(written.error());
