@@ -38,31 +38,28 @@ TEST(TheAnnouncement, IsOnlyOfTheTermThatThisAgentAskedForLast) {
     EXPECT_EQ(announced(6, start, "quorum"), 0U) << "the cluster no longer fails over by promises";
 }
 
-TEST(APromotionWithoutALease, TakesATermAboveAllThatItsAgentHasSeen) {
-    SteppedAgent agent(Quorum::any);
-    agent.be_standby_of_b();
-    agent.b().mark = PromotionMark{"b", Timeline{1}, 5};
-    agent.stream_from_b();
-    agent.turn();
-    agent.b().reach = Reach::refused;
-    agent.turn();
-    agent.now += agent.failover.policy().failover_after;
-    agent.begin(ActionKind::promote);
-    EXPECT_EQ(agent.failover.promotion_term(agent.now), 6U);
+// The primary b, of term 5, has been lost for failover_after.
+struct APromotionWithoutALease : testing::Test, SteppedAgent {
+    APromotionWithoutALease() : SteppedAgent(Quorum::any) {
+        be_standby_of_b();
+        b().mark = PromotionMark{"b", Timeline{1}, 5};
+        stream_from_b();
+        turn();
+        b().reach = Reach::refused;
+        turn();
+        now += failover.policy().failover_after;
+    }
+};
+
+TEST_F(APromotionWithoutALease, TakesATermAboveAllThatItsAgentHasSeen) {
+    begin(ActionKind::promote);
+    EXPECT_EQ(failover.promotion_term(now), 6U);
 }
 
-TEST(APromotionWithoutALease, TakesThatTermBehindAnotherActionToo) {
-    SteppedAgent agent(Quorum::any);
-    agent.be_standby_of_b();
-    agent.b().mark = PromotionMark{"b", Timeline{1}, 5};
-    agent.stream_from_b();
-    agent.turn();
-    agent.b().reach = Reach::refused;
-    agent.turn();
-    agent.now += agent.failover.policy().failover_after;
-    agent.local().wal_retrieve_retry_interval = "5s";
-    agent.begin(ActionKind::set_retry_interval);
-    EXPECT_EQ(agent.failover.promotion_term(agent.now), 6U);
+TEST_F(APromotionWithoutALease, TakesThatTermBehindAnotherActionToo) {
+    local().wal_retrieve_retry_interval = "5s";
+    begin(ActionKind::set_retry_interval);
+    EXPECT_EQ(failover.promotion_term(now), 6U);
 }
 
 using Announcing = StrictCluster;
