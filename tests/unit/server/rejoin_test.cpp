@@ -287,7 +287,7 @@ TEST_F(RejoinTest, ARebuildRetainsTheWalThatTheOldStandbyHasConsumed) {
     p1.ask("SELECT pg_reload_conf()");
     auto site = p2.site();
     site.progress = [&](const Step& now) {
-        if (now.name != "accept" || now.state != StepState::done) return;
+        if (now.name != "standby" || now.state != StepState::done) return;
         for (const std::string row : {"10", "11", "12", "13"}) {
             p1.ask("SELECT pg_switch_wal(); INSERT INTO t VALUES (" + row + ")");
             p2.wait_for("SELECT max(x) FROM t", row);
