@@ -11,7 +11,7 @@
 // The files in equivalent/ list the mutants that cannot change any result, each group under a comment with the reason.
 #include <gtest/gtest.h>
 #include <sys/mman.h>
-#include <sys/resource.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -31,8 +31,8 @@
 namespace pgcm::mutants {
 namespace {
 
-constexpr rlim_t seconds_of_the_processor = 5;  // for a mutant that never ends
-constexpr unsigned seconds_of_waiting = 5;      // for one that waits for ever
+constexpr time_t cpu_seconds_per_test = 10;  // for a mutant that never ends
+constexpr unsigned seconds_of_waiting = 5;   // for one that waits for ever
 constexpr int jobs = 2;
 const std::string folder = std::string(source_folder) + "/tests/mutants/";
 const std::string list_file = folder + "unproven.txt";
@@ -111,14 +111,21 @@ void end_if_it_waits(int /*signal*/) {
     ::alarm(seconds_of_waiting);
 }
 
+// SIGPROF ends the process. A limit for all tests together would count many passing tests as one that never ends.
+class CpuLimit : public testing::EmptyTestEventListener {
+    void OnTestStart(const testing::TestInfo& /*info*/) override {
+        const itimerval limit{{0, 0}, {cpu_seconds_per_test, 0}};
+        if (::setitimer(ITIMER_PROF, &limit, nullptr) != 0) std::abort();
+    }
+};
+
 Fate try_mutant(int mutant, const std::string& tests) {
     if (tests.empty()) return Fate::no_test_has_it;
     const auto status = end_of(begin([&] {
         chosen = mutant;
         std::signal(SIGALRM, end_if_it_waits);
         ::alarm(seconds_of_waiting);
-        const rlimit limit{seconds_of_the_processor, seconds_of_the_processor};
-        if (::setrlimit(RLIMIT_CPU, &limit) != 0) return 2;
+        testing::UnitTest::GetInstance()->listeners().Append(new CpuLimit);  // gtest deletes it
         for (auto* stream : {stdout, stderr})
             if (std::freopen("/dev/null", "w", stream) == nullptr) return 2;
         GTEST_FLAG_SET(filter, tests);
