@@ -56,6 +56,13 @@ TEST_F(SecondPrimary, OperatorDecidesAfterAnOutage) {
     EXPECT_TRUE(after(1s).after(1s).after(1min).gives(Rule::conflict_unelected));
 }
 
+TEST_F(SecondPrimary, ASecondPrimaryDoesNotEraseWhenTheFirstWasAlone) {
+    const auto seen_alone = after(1s).state.sole_primary_seen_at;
+    ASSERT_TRUE(seen_alone);
+    promote(c());
+    EXPECT_EQ(after(100ms).state.sole_primary_seen_at, seen_alone);
+}
+
 TEST_F(SecondPrimary, ManualFailoverStays) {
     a().reach = Reach::silent;
     promote(b());
