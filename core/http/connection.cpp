@@ -43,7 +43,26 @@ Connection::Connection(Socket socket, Origin origin, Clients& clients)
 Connection::~Connection() {
     clients_.open.erase(place_);
     if (is_stream_) --clients_.counted.streams;
-    if (!welcome_) return;
+    release_place();
+}
+
+bool Connection::make_room(const Origin& origin, Clients& clients) {
+    const auto of_address = clients.by_address.find(origin.address);
+    const bool address_is_full =
+        of_address != clients.by_address.end() && of_address->second >= clients.limits.by_address;
+    if (!address_is_full && clients.counted.connections < clients.limits.connections) return true;
+
+    const auto oldest = std::ranges::find_if(clients.open, [&](const Connection* other) {
+        return other->welcome_ && !other->is_stream_ && (!address_is_full || other->origin_.address == origin.address);
+    });
+    if (oldest == clients.open.end()) return false;
+    (*oldest)->release_place();
+    (*oldest)->close();
+    return true;
+}
+
+void Connection::release_place() {
+    if (!std::exchange(welcome_, false)) return;
     --clients_.counted.connections;
     const auto counted = clients_.by_address.find(origin_.address);
     if (counted != clients_.by_address.end() && --counted->second == 0) clients_.by_address.erase(counted);
@@ -75,7 +94,7 @@ void Connection::close() {
 
 asio::awaitable<void> Connection::run() {
     arm(clients_.limits.request_time);
-    if (co_await channel_.begin() || expired_) co_return;
+    if (co_await channel_.begin() || expired_ || closed_) co_return;
     if (channel_.client_is_known()) origin_.peer = Peer::trusted;
     if (welcome_) {
         co_await serve();
@@ -92,6 +111,7 @@ asio::awaitable<void> Connection::serve() {
         Parser parser(clients_.limits);
         const Received received = co_await receive(parser);
         if (received == Received::gone) co_return;
+        clients_.open.splice(clients_.open.end(), clients_.open, place_);
         const Response response = answer_to(parser, received);
         const bool last = received != Received::complete || !parser.keep_alive() || response.is_stream;
         std::string bytes =

@@ -17,9 +17,9 @@ struct Clients {
     const Clock& clock;
     Limits limits;
     std::shared_ptr<const Security> security;
-    std::vector<std::string> names{};  // of this host, as clients may call it
-    std::uint64_t ticks = 0;           // passed since the start
-    std::list<Connection*> open{};
+    std::vector<std::string> names{};                 // of this host, as clients may call it
+    std::uint64_t ticks = 0;                          // passed since the start
+    std::list<Connection*> open{};                    // the one that has been without a request for longest comes first
     std::map<std::string, std::size_t> by_address{};  // of those that are answered, not turned away
     Figures counted{};                                // connections: that are answered; bytes: of the copy that runs
     Recent recent{};
@@ -36,6 +36,10 @@ class Connection {
         std::string address;  // by which its connections are counted; empty: they are not
         bool plain = false;   // no TLS here
     };
+
+    // At a limit, closes the connection that has been without a request for longest, so that silent clients cannot keep
+    // out the health checks. False: there is no room, because only streams could make some.
+    static bool make_room(const Origin& origin, Clients& clients);
 
     // Counted in `clients` for as long as it lives. Beyond the limit of connections it will only say so.
     Connection(Socket socket, Origin origin, Clients& clients);
@@ -66,13 +70,14 @@ class Connection {
     std::string beat() const;
     void arm(milliseconds time);
     void disarm();
+    void release_place();
 
     Channel channel_;
     Origin origin_;
     Clients& clients_;
     boost::beast::flat_buffer buffer_;  // received, not parsed yet
     boost::asio::steady_timer news_;
-    const bool welcome_;      // else it is turned away
+    bool welcome_;            // else it is turned away
     bool is_stream_ = false;  // counted in clients_
     bool closed_ = false;
     bool expired_ = false;

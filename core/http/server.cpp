@@ -169,11 +169,12 @@ bool HttpServer::Running::accept_waiting(const Listener& listener) {
 }
 
 void HttpServer::Running::begin_connection(Connection::Socket socket) {
-    const std::size_t room = clients.limits.connections + clients.limits.turned_away;
-    if (clients.open.size() >= room) return;
-    if (clients.open.empty()) timer.cancel();
     try {
         auto origin = origin_of(socket);
+        const bool has_room = Connection::make_room(origin, clients);
+        if (!has_room && clients.open.size() - clients.counted.connections >= clients.limits.turned_away) return;
+
+        if (clients.open.empty()) timer.cancel();
         auto connection = std::make_shared<Connection>(std::move(socket), std::move(origin), clients);
         asio::co_spawn(io, connection->run(), [connection](const std::exception_ptr&) {});
     } catch (const std::exception&) {

@@ -17,9 +17,9 @@ struct SecurityFiles {
 struct Limits {
     std::size_t header_bytes = 8 * 1024;  // request line and fields; more: 431
     std::size_t body_bytes = 1024;        // no request needs a body; more: 413
-    std::size_t connections = 4096;       // at one time, over all listeners; more: 503 and closed. Never more than half
-                                          // of what the process may open
-    std::size_t by_address = 1024;        // of one address (IPv6: one /64); more: 503 and closed
+    std::size_t connections = 4096;       // at one time, over all listeners; more: the oldest idle one is closed. Never
+                                          // more than half of what the process may open
+    std::size_t by_address = 1024;        // of one address (IPv6: one /64); more: likewise, or 503 if all are streams
     std::size_t streams = 1024;           // of /events, and at most half of the connections; more: 503
     std::size_t turned_away = 64;         // connections that are told so at one time; more: closed at once
     milliseconds idle_time{30000};        // until a (further) request begins; then closed

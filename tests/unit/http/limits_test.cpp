@@ -80,59 +80,38 @@ TEST_F(Server, gives_up_on_a_client_that_takes_no_answer) {
     EXPECT_EQ(Client(address).get("/heartbeat").status, 200);
 }
 
-TEST_F(Server, turns_away_more_clients_than_it_can_serve) {
-    Limits limits;
-    limits.connections = 3;
-    HttpServer server(publisher, clock, limits);
-    const std::string address = start(server);
-    std::vector<Client> served;
-    for (int i = 0; i < 3; ++i) {
-        served.emplace_back(address);
-        ASSERT_EQ(served.back().get("/status").status, 200);
-    }
-    Client fourth(address);
-    fourth.send(get_status);
-    const Reply reply = fourth.receive();
-    EXPECT_EQ(reply.status, 503);
-    EXPECT_NE(reply.head.find("\r\nConnection: close\r\n"), std::string::npos);
-    EXPECT_TRUE(fourth.ended());
-    EXPECT_EQ(served.front().get("/status").status, 200);
+TEST_F(Server, a_new_client_replaces_the_one_that_was_idle_longest) {
+    for (const auto limit : {&Limits::connections, &Limits::by_address}) {
+        Limits limits;
+        limits.*limit = 3;
+        HttpServer server(publisher, clock, limits);
+        const std::string address = start(server);
+        Client active(address), silent(address), served(address);
+        ASSERT_EQ(served.get("/status").status, 200);
+        ASSERT_EQ(active.get("/status").status, 200);
 
-    served.pop_back();
-    int status_of_next = 503;
-    for (int tries = 0; status_of_next == 503 && tries < 100000; ++tries)
-        status_of_next = Client(address).get("/status").status;
-    EXPECT_EQ(status_of_next, 200);
+        EXPECT_EQ(Client(address).get("/status").status, 200);
+        EXPECT_TRUE(silent.ended());
+        EXPECT_EQ(active.get("/status").status, 200);
+        EXPECT_EQ(served.get("/status").status, 200);
+    }
 }
 
-TEST_F(Server, closes_at_once_when_even_turning_away_is_too_much) {
+TEST_F(Server, turns_a_client_away_if_streams_take_all_places_of_its_address) {
     Limits limits;
-    limits.connections = 1;
+    limits.by_address = 1;
     limits.turned_away = 1;
     HttpServer server(publisher, clock, limits);
     const std::string address = start(server);
-    Client served(address);
-    ASSERT_EQ(served.get("/status").status, 200);
-    Client told(address);
-    ASSERT_EQ(told.receive().status, 503);  // and lingers
-    Client ignored(address);
-    EXPECT_TRUE(ignored.cut());
-}
+    Client stream(address);
+    stream.send("GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    ASSERT_EQ(stream.receive().status, 200);
 
-TEST_F(Server, one_address_may_not_take_all_places) {
-    Limits limits;
-    limits.by_address = 2;
-    HttpServer server(publisher, clock, limits);
-    const std::string address = start(server);
-    Client one(address), two(address);
-    ASSERT_EQ(one.get("/status").status, 200);
-    ASSERT_EQ(two.get("/status").status, 200);
-    EXPECT_EQ(Client(address).receive().status, 503);
-    two.close();
-    int status_of_next = 503;
-    for (int tries = 0; status_of_next == 503 && tries < 100000; ++tries)
-        status_of_next = Client(address).get("/status").status;
-    EXPECT_EQ(status_of_next, 200);
+    Client told(address);
+    const Reply reply = told.receive();  // and it lingers
+    EXPECT_EQ(reply.status, 503);
+    EXPECT_NE(reply.head.find("\r\nConnection: close\r\n"), std::string::npos);
+    EXPECT_TRUE(Client(address).cut());
 }
 
 TEST_F(Server, streams_are_told_what_is_published_and_are_limited) {

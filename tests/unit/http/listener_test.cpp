@@ -63,7 +63,8 @@ TEST_F(Listening, the_limit_of_connections_counts_over_all_listeners) {
     ASSERT_TRUE(server.start({"127.0.0.1:0", "unix:" + path}));
     Client first(server.addresses()[0]);
     ASSERT_EQ(first.get("/health").status, 200);
-    EXPECT_EQ(Client(server.addresses()[1]).get("/health").status, 503);
+    EXPECT_EQ(Client(server.addresses()[1]).get("/health").status, 200);
+    EXPECT_TRUE(first.ended());
 }
 
 TEST_F(Listening, ipv6_stands_in_brackets) {
