@@ -47,6 +47,7 @@ class Command {
         const auto to = request_.kind == ActionKind::promote ? config_.local : target();
         if (!to) co_return nobody_to_follow();
         answer_.action = fmt::format("{} {}", name_of(request_.kind), to->str());
+        if (is_promoted_already()) co_return answer_;
         if (auto allowed = weigh(*to); !allowed) co_return fail(allowed.error());
         if (needs_nothing(*to)) co_return answer_;
         if (auto agreed = ask(*to); !agreed) co_return fail(agreed.error());
@@ -184,9 +185,6 @@ class Command {
             std::erase_if(standing, [](const Reason& reason) { return !failover::is_impossible(reason.rule); });
         if (standing.empty()) return {};
         const auto what = (request_.kind == ActionKind::rejoin ? "demote" : answer_.action) + ": " + told(standing);
-        const auto serving = primaries(view, cluster_system(view));
-        if (request_.kind == ActionKind::promote && serving.size() == 1 && serving.front()->node == to)
-            return fail(ErrorCode::refused, what, "no action is needed");
         const bool helpless = std::any_of(answer_.reasons.begin(), answer_.reasons.end(),
                                           [](const Reason& reason) { return failover::is_impossible(reason.rule); });
         // Nobody else would do it.
@@ -198,6 +196,18 @@ class Command {
                     : helpless ? "this cannot be forced; see `pgcm status`"
                     : request_.kind == ActionKind::promote ? "--force overrides these rules"
                                                            : "resolve this first; see `pgcm status`");
+    }
+
+    // A script can repeat the command.
+    bool is_promoted_already() {
+        const auto serving = primaries(answer_.view, cluster_system(answer_.view));
+        const bool is_only_primary = serving.size() == 1 && serving.front()->node == config_.local;
+        if (request_.kind != ActionKind::promote || !is_only_primary) return false;
+
+        const auto step = step_of("promote", answer_.action, StepState::skipped, "it is the primary already");
+        answer_.report = {"promote", request_.dry_run, {step}};
+        if (request_.progress) request_.progress(step);
+        return true;
     }
 
     // A standby that streams from the primary is what demote makes. With a method a person asks for more.
