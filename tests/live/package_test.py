@@ -37,7 +37,7 @@ class Package(Scenario):
         postmaster = self.cluster.healthy().postmaster()
         self.upgrade_and_remove(node, UNITS[:1])
 
-        # These two cannot run beside the agent.
+        # These two replace the agent.
         node.machine.install(package())
         node.shell(f"systemctl start {' '.join(UNITS[1:])}").expect(0)
         self.upgrade_and_remove(node, UNITS[1:])

@@ -15,7 +15,8 @@ BUILD = pathlib.Path(os.environ["PGCM_BUILD"])
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 TAR = BUILD.parent / "packaging" / "bookworm.tar"
 NEEDS = "libpq5,systemd"
-UNITS = ("pgcm-watch.service", "pgcm-serve.service", "pgcm-check.service", "pgcm-check.timer")
+UNITS = ("pgcm-watch.service", "pgcm-serve.service", "pgcm-check.service", "pgcm-check.timer",
+         "pgcm-status.service", "pgcm-status.timer")
 EXPOSURE = 40  # tenths, at most
 ROOT = [] if os.geteuid() == 0 else ["sudo", "-n"]
 SILENT = {"DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C.UTF-8"}
@@ -132,7 +133,7 @@ class Debian(unittest.TestCase):
         self.system.must("pgcm", "config", "show")
 
     def test_4_units(self):
-        paths = [f"/lib/systemd/system/{unit}" for unit in UNITS]
+        paths = [f"/lib/systemd/system/{unit}" for unit in (*UNITS, "pgcm-shutdown.service")]
         self.assertEqual(self.system.must("systemd-analyze", "verify", "--man=no", *paths), "")
         for unit in UNITS:
             if unit.endswith(".service"):

@@ -20,6 +20,7 @@ namespace pgcm {
 namespace {
 
 constexpr auto systemd_timeout = 8s;
+constexpr std::string_view shutdown_unit = "pgcm-shutdown.service";
 
 // The path of a process in systemd's hierarchy of cgroup v1 or v2; empty when it is unknown.
 std::string control_group(const std::filesystem::path& process) {
@@ -45,6 +46,12 @@ bool is_server_scope(const std::string& group, const std::string& instance) {
     return group.starts_with(prefix) && group.find('-', prefix.size()) == std::string::npos;
 }
 
+// The timer of the default cluster, and the agent that it may have replaced, leave the server in their groups.
+bool is_timer_group(const std::string& group, const std::string& own_group) {
+    const bool stops_for_timer = own_group.ends_with(fmt::format("/{}", shutdown_unit));
+    return stops_for_timer && (group.ends_with("/pgcm-check.service") || group.ends_with("/pgcm-watch.service"));
+}
+
 // A name, a D-Bus signature and the value, as busctl(1) takes them.
 using UnitProperty = std::vector<std::string>;
 
@@ -55,6 +62,7 @@ bool start_scope(const std::string& instance, int pid, std::vector<UnitProperty>
     properties.push_back({"TasksMax", "t", std::to_string(UINT64_MAX)});
     // Units stop in reverse order: first pgcm-watch.service, which stops the server, then the scope, then the network.
     properties.push_back({"Before", "as", "1", watch_unit(instance) + ".service"});
+    if (instance.empty()) properties.push_back({"Before", "as", "1", std::string{shutdown_unit}});
     properties.push_back({"After", "as", "1", "network.target"});
 
     Invocation call;
@@ -115,7 +123,7 @@ std::vector<ServedDirectory> servers_of_service(const std::string& instance) {
         const int pid = std::atoi(process.path().filename().c_str());
         if (pid <= 0) continue;
         const auto group = control_group(process.path());
-        if (group != own_group && !is_server_scope(group, instance)) continue;
+        if (group != own_group && !is_server_scope(group, instance) && !is_timer_group(group, own_group)) continue;
         if (std::ranges::any_of(servers, [pid](const auto& known) { return is_server_process(pid, known); })) continue;
 
         // The link leads to the right directory even when the server has its own mount namespace.
