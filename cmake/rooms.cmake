@@ -63,6 +63,8 @@ function(pgcm_room name)
     endif()
     if(name STREQUAL "agent")
         target_link_libraries(pgcm_agent PRIVATE OpenSSL::Crypto)
+    elseif(name STREQUAL "preflight")
+        target_link_libraries(pgcm_preflight PRIVATE OpenSSL::Crypto)
     endif()
     if(name STREQUAL "config" AND YAML_FOUND) # Debian has no yaml-cpp for Windows
         target_link_libraries(pgcm_config PRIVATE ${YAML_LIBRARY})

@@ -191,6 +191,11 @@ Command add_settings(CLI::App& app, Options& options) {
     auto request = std::make_shared<commands::SettingsRequest>();
     auto flags = std::make_shared<ChangeOptions>();
     command->add_option("changes", request->changes, "Parameters to set on all nodes")->type_name("SETTING=VALUE");
+    command->add_option("--reset", request->resets, "Remove a parameter that ALTER SYSTEM has set; may be repeated")
+        ->type_name("SETTING")
+        ->expected(1)
+        ->allow_extra_args(false)
+        ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
     command->add_flag("--restart", request->restarts, "Follow with a rolling restart if a parameter requires it");
     flags->add_to(*command, true);
     return {command, [=, &options] { return settings(*request, *flags, options); }};

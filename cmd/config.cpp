@@ -10,6 +10,7 @@
 #include "config_set.hpp"
 #include "exit.hpp"
 #include "input.hpp"
+#include "model/instance_hint.hpp"
 #include "options.hpp"
 #include "os/files.hpp"
 #include "os/host.hpp"
@@ -29,6 +30,7 @@ Result<int> check(bool offline, const Options& options) {
             findings.push_back(preflight::told(result));
     std::stable_sort(findings.begin(), findings.end(),
                      [](const Finding& a, const Finding& b) { return a.severity > b.severity; });
+    for (auto& finding : findings) finding.remedy = hint_for_instance(finding.remedy, config->policy.instance);
     const bool critical = !findings.empty() && findings.front().severity == Severity::critical;
     return print(options.for_people()
                      ? preflight::findings_text(config->path, !offline, findings, options.style())
@@ -118,6 +120,7 @@ Command add_config(CLI::App& app, Options& options) {
     const auto unsets = add_config_unset(*command, options);
     auto* imports = command->add_subcommand("import", "Convert the configuration of Patroni or pgClusterMonitor");
     auto* inits = command->add_subcommand("init", "Print a configuration for the cluster that already runs");
+    const auto monitor = add_config_monitor(*command, options);
     const auto haproxy = add_config_haproxy(*command, options);
     const auto pgbouncer = add_config_pgbouncer(*command, options);
     for (auto* part : {checks, shows, imports, inits}) part->fallthrough();
@@ -137,11 +140,12 @@ Command add_config(CLI::App& app, Options& options) {
                 if (unsets.app->parsed()) return unsets.run();
                 if (haproxy.app->parsed()) return haproxy.run();
                 if (pgbouncer.app->parsed()) return pgbouncer.run();
+                if (monitor.app->parsed()) return monitor.run();
                 if (imports->parsed()) return import(*paths, options);
                 if (inits->parsed()) return init(*conninfo, options);
-                return fail(
-                    ErrorCode::usage, "pgcm config requires a subcommand",
-                    "pgcm config check, show, set KEY=VALUE, unset KEY, import FILE, init, haproxy or pgbouncer");
+                return fail(ErrorCode::usage, "pgcm config requires a subcommand",
+                            "pgcm config check, show, set KEY=VALUE, unset KEY, import FILE, init, monitor FILE, "
+                            "haproxy or pgbouncer");
             }};
 }
 

@@ -1,8 +1,9 @@
 #include "failover/elect.hpp"
 
 #include "agent/state_store.hpp"
+#include "commands/monitoring_host.hpp"
 #include "exit.hpp"
-#include "monitor/observer.hpp"
+#include "output/guarantee.hpp"
 #include "output/human.hpp"
 #include "output/json.hpp"
 #include "replay.hpp"
@@ -30,6 +31,25 @@ Result<int> show(const View& view, const State& state, const Policy& policy, con
                  election.primary || election.winner ? done : refused);
 }
 
+Result<int> show_without(const std::string& name, const View& view, const Policy& policy, const Options& options) {
+    const auto lost = NodeName::make(name);
+    if (!lost || view.find_voter(*lost) == nullptr)
+        return fail(ErrorCode::usage, "--without: \"" + name + "\" is not a node or witness of the cluster",
+                    "`pgcm status` lists them");
+
+    const auto outlook = failover::outlook_without(*lost, view, policy);
+    return print(options.for_people() ? output::outlook_text(outlook, options.style())
+                                      : output::outlook_json(outlook, output::Layout::indented),
+                 outlook.primary ? done : refused);
+}
+
+// No agent remembers the primary of a saved view. For failover.max_lag, the view tells how far it had come at least.
+State state_for(const View& view) {
+    State state;
+    for (const auto& node : view.nodes) state.last_lsn = std::max({state.last_lsn, node.written, position(node)});
+    return state;
+}
+
 Result<int> show(const std::vector<output::Replayed>& turns, const Options& options) {
     const bool same = std::all_of(turns.begin(), turns.end(),
                                   [](const output::Replayed& turn) { return turn.recorded == turn.again; });
@@ -52,15 +72,22 @@ Result<int> replay(const std::string& path, const Options& options) {
     return show(turns, options);
 }
 
-Result<int> run(const std::optional<std::string>& path, const std::optional<std::string>& journal,
-                const Options& options) {
+struct ElectArguments {
+    std::optional<std::string> path, journal, without;
+};
+
+Result<int> run(const ElectArguments& arguments, const Options& options) {
+    const auto& [path, journal, without] = arguments;
+    if (journal && without)
+        return fail(ErrorCode::usage, "--without and --replay contradict each other", "give one of them");
     if (path && journal) return fail(ErrorCode::usage, "--view and --replay contradict each other", "give one of them");
     if (journal) return replay(*journal, options);
     if (path) {
         const auto saved = read_saved(*path, options);
         if (!saved) return fail(saved.error());
         const auto& last = saved->records.back();
-        if (!saved->journal) return show(last.view, last.state, last.policy, options);
+        if (without) return show_without(*without, last.view, last.policy, options);
+        if (!saved->journal) return show(last.view, state_for(last.view), last.policy, options);
         std::vector<output::Replayed> turns;
         for (std::size_t i = 0; i < saved->records.size(); ++i)
             turns.push_back(replay_record(saved->records[i], saved->lines[i]));
@@ -68,26 +95,30 @@ Result<int> run(const std::optional<std::string>& path, const std::optional<std:
     }
     const auto config = options.configuration_to_look();
     if (!config) return fail(config.error());
-    const auto view = monitor::look_once(*config, options.clock, false);
+    const auto [current, view] = commands::probe_current_cluster(*config, options.clock, false);
+    if (without) return show_without(*without, view, current.policy, options);
+
     // What this host's agent has seen of the primary tells how many standbys are needed.
     auto known = config->local ? agent::load_state(config->state_dir, {}).state : State{};
     if (const auto serving = primaries(view, cluster_system(view)); serving.size() == 1)
         known.last_sync_names = serving.front()->synchronous_standby_names.value_or("");
     known.memory_lost = false;
-    return show(view, known, config->policy, options);
+    return show(view, known, current.policy, options);
 }
 
 }  // namespace
 
 Command add_elect(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("elect", "Show which node should be primary, with the reasons for each node");
-    auto path = std::make_shared<std::optional<std::string>>();
-    command->add_option("--view", *path, "Evaluate a saved view, or replay a journal; - is standard input")
+    auto arguments = std::make_shared<ElectArguments>();
+    command->add_option("--without", arguments->without, "Show what would happen if this node or witness were lost now")
+        ->type_name("NODE");
+    command->add_option("--view", arguments->path, "Evaluate a saved view, or replay a journal; - is standard input")
         ->type_name("FILE");
-    auto journal = std::make_shared<std::optional<std::string>>();
-    command->add_option("--replay", *journal, "Replay the decisions of a journal or export; - is standard input")
+    command
+        ->add_option("--replay", arguments->journal, "Replay the decisions of a journal or export; - is standard input")
         ->type_name("FILE");
-    return {command, [path, journal, &options] { return run(*path, *journal, options); }};
+    return {command, [arguments, &options] { return run(*arguments, options); }};
 }
 
 }  // namespace pgcm::cmd

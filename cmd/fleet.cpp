@@ -11,7 +11,7 @@ namespace {
 
 int exit_of_cluster(output::ClusterState state) {
     using enum output::ClusterState;
-    if (state == healthy) return done;
+    if (state == healthy || state == paused) return done;
     if (state == degraded) return Exit::degraded;
     return state == invalid ? usage : Exit::no_primary;
 }

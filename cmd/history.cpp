@@ -2,6 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/disk_writer.hpp"
+#include "commands/timeline.hpp"
 #include "config/subcommands.hpp"
 #include "exit.hpp"
 #include "failover/alerts.hpp"
@@ -24,6 +25,7 @@ using Json = nlohmann::ordered_json;
 struct HistoryFlags {
     std::optional<std::string> since, journal, bundle;
     std::optional<std::size_t> explain, story;
+    bool only_timeline = false, only_local = false;
 
     int forms() const { return explain.has_value() + story.has_value() + bundle.has_value(); }
     // Of the decision that is wanted; 0: none.
@@ -158,6 +160,38 @@ Result<int> write_bundle(const HistoryFlags& flags, std::optional<WallTime> sinc
     return done;
 }
 
+// The journal is read first: connecting gives up the rights of root.
+Result<output::ClusterTimeline> timeline(const History& local, const HistoryFlags& flags, std::optional<WallTime> since,
+                                         const Options& options) {
+    output::ClusterTimeline merged;
+    if (!flags.journal && !flags.only_local) {
+        const auto config = configuration_to_change(options, false);
+        if (!config) return fail(config.error());
+        merged = commands::timeline_of_others(*config, since);
+    }
+    merged.merge(output::timeline_of(local));
+    return merged;
+}
+
+Result<int> show(const History& local, const HistoryFlags& flags, std::optional<WallTime> since,
+                 const Options& options) {
+    using output::Layout;
+    const auto details = [&] {
+        return options.for_people() ? output::history_text(local, options.style())
+                                    : output::history_json(local, Layout::indented);
+    };
+    const bool adds_timeline = options.for_people() && !flags.journal && !flags.only_local;
+    if (!flags.only_timeline && !adds_timeline) return print(details());
+
+    const auto merged = timeline(local, flags, since, options);
+    if (!merged) return fail(merged.error());
+    if (!options.for_people()) return print(output::timeline_json(*merged, Layout::indented));
+
+    // Last, where it stays on the screen.
+    const auto text = output::timeline_text(*merged, options.style());
+    return print(flags.only_timeline ? text : details() + "\nAll nodes:\n" + text);
+}
+
 Result<int> run(const HistoryFlags& flags, const Options& options) {
     std::optional<WallTime> since;
     if (flags.since) {
@@ -168,20 +202,24 @@ Result<int> run(const HistoryFlags& flags, const Options& options) {
     }
     if (flags.forms() > 1)
         return fail(ErrorCode::usage, "--explain, --story and --export contradict each other", "give one of them");
+    if (flags.forms() > 0 && flags.only_timeline)
+        return fail(ErrorCode::usage, "--timeline cannot be used with --explain, --story or --export",
+                    "omit one of them");
     if (flags.explain || flags.story) return tell_one(flags, options);
     if (flags.bundle) return write_bundle(flags, since, options);
     const auto reader = read(flags, since, options);
     if (!reader) return fail(reader.error());
-    return print(options.for_people() ? output::history_text(reader->history(), options.style())
-                                      : output::history_json(reader->history(), output::Layout::indented));
+    return show(reader->history(), flags, since, options);
 }
 
 }  // namespace
 
 Command add_history(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("history", "Show this node's journal: observations, decisions and actions");
+    auto* command = app.add_subcommand("history", "Show this node's journal, and the timeline of all nodes");
     auto flags = std::make_shared<HistoryFlags>();
     command->add_option("--since", flags->since, "Only entries since: 2h, or 2026-11-26T17:01:00Z")->type_name("WHEN");
+    command->add_flag("--timeline", flags->only_timeline, "Only the timeline: the main events of all reachable nodes");
+    command->add_flag("--local", flags->only_local, "Only this node's journal; connect to no server");
     command->add_option("--explain", flags->explain, "One decision in full, by its number")->type_name("N");
     command->add_option("--story", flags->story, "One decision as a story for pgcm's tests")->type_name("N");
     command->add_option("--export", flags->bundle, "Export the journal to a file, for a replay; - is standard output")

@@ -4,6 +4,7 @@
 #include "config/instance.hpp"
 #include "exit.hpp"
 #include "hba.hpp"
+#include "model/instance_hint.hpp"
 #include "options.hpp"
 #include "os/guard.hpp"
 #include "os/host.hpp"
@@ -46,10 +47,9 @@ Result<void> check_global_flags(const Options& options) {
     return options.instance ? config::check_instance_name(*options.instance) : Result<void>{};
 }
 
-Error for_instance(Error error, const std::vector<Command>& commands, const Options& options) {
-    std::set<std::string> names;
-    for (const auto& command : commands) names.insert(command.app->get_name());
-    error.hint = config::hint_for_instance(error.hint, options.instance.value_or(""), names);
+// --config or $PGCM_CONFIG may name the file of an instance too.
+Error for_instance(Error error, const Options& options) {
+    error.hint = hint_for_instance(error.hint, options.instance.value_or(options.loaded_instance));
     return error;
 }
 
@@ -96,7 +96,7 @@ int run(int argc, char** argv) {
     for (const auto& command : commands) {
         if (!command.app->parsed()) continue;
         const auto code = command.run();
-        return code ? *code : report(for_instance(code.error(), commands, options), options);
+        return code ? *code : report(for_instance(code.error(), options), options);
     }
     return report({ErrorCode::usage, "no command specified", "pgcm --help lists the commands"}, {});
 }

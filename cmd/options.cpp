@@ -41,6 +41,7 @@ Result<config::Config> Options::configuration(bool needs_local) const {
     if (!path) return fail(path.error());
     if (config::is_directory(*path)) return fail(directory_error(*path));
     auto config = config::load(*path);
+    if (config) loaded_instance = config->policy.instance;
     if (!config && config.error().hint.empty()) config.error().hint = "pgcm.toml(5) describes the file";
     // It would read the membership of the default cluster, and overwrite the state of its agent.
     if (config && instance && config->local && config->state_dir == state_folder())

@@ -20,6 +20,7 @@ struct Options {
     Color color = Color::automatic;
     std::optional<std::string> timeout;
     SystemClock clock;
+    mutable std::string loaded_instance;  // of the configuration that was read
 
     // A table for people: --table, or a terminal without --json.
     bool for_people() const;
@@ -84,6 +85,7 @@ Command add_pooler(CLI::App& app, Options& options);
 Command add_operation(CLI::App& app, Options& options);
 Command add_upgrade(CLI::App& app, Options& options);
 // Parts of `pgcm config`.
+Command add_config_monitor(CLI::App& config, Options& options);
 Command add_config_haproxy(CLI::App& config, Options& options);
 Command add_config_pgbouncer(CLI::App& config, Options& options);
 

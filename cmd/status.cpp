@@ -8,6 +8,7 @@
 
 #include "agent/journal_writer.hpp"
 #include "commands/health_wait.hpp"
+#include "commands/monitoring_host.hpp"
 #include "exit.hpp"
 #include "failover/alerts.hpp"
 #include "failover/promises.hpp"
@@ -21,6 +22,7 @@
 #include "output/json.hpp"
 #include "output/read_journal.hpp"
 #include "saved.hpp"
+#include "server/data_directory/data_directory_child.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -184,15 +186,32 @@ std::string shown(const View& view, const Alerts& alerts, Verdict verdict, const
 }
 
 Result<int> show(View view, const Policy& policy, const StatusFlags& flags, const Options& options,
-                 const std::optional<server::DiskUse>& disk = {}) {
+                 const Alerts& of_host = {}) {
     show_proxy_votes(view, policy);
     auto alerts = failover::assess(view, policy);
-    if (const auto full = disk ? monitor::alert_of(*disk, view.local) : std::nullopt) alerts.push_back(*full);
+    for (const auto& alert : of_host) {
+        std::erase_if(alerts, [&](const Alert& other) { return other.code == alert.code && other.node == alert.node; });
+        alerts.push_back(alert);
+    }
     const auto verdict = failover::verdict(view, alerts);
     const auto text = flags.plugin ? output::plugin_line(view, alerts, verdict) + "\n"
                                    : shown(view, alerts, verdict, policy, flags, options);
     const int plugin_code = output::is_shut_out(view, verdict) ? 3 : plugin_exit(verdict);
     return print(text, flags.plugin ? plugin_code : exit_of(verdict));
+}
+
+// The agent's reports need a server that runs, and there may be none.
+asio::awaitable<Alerts> check_host(const config::Config& config, const View& view, const Clock& clock) {
+    Alerts alerts;
+    const auto disk = co_await monitor::ask_disk(config);
+    if (const auto full = disk ? monitor::alert_of(*disk, view.local) : std::nullopt) alerts.push_back(*full);
+
+    if (const auto* local = view.local_node(); local == nullptr || local->reach != Reach::refused) co_return alerts;
+    server::DataDirectory data{config.server, config.state_dir, clock, config.policy.probe_timeout};
+    const auto error = co_await data.exit_error();
+    if (!error.empty())
+        alerts.push_back({AlertCode::server_exited, Severity::warning, view.local, {{"message", error}}});
+    co_return alerts;
 }
 
 asio::awaitable<void> show_again(const config::Config& config, const StatusFlags& flags, const Options& options,
@@ -202,8 +221,9 @@ asio::awaitable<void> show_again(const config::Config& config, const StatusFlags
     asio::steady_timer pause(executor);
     while (last) {
         co_await observer.prober().look_once(flags.inventory);
-        const auto disk = co_await monitor::ask_disk(config);
-        last = show(observer.view(), config.policy, flags, options, disk);
+        const auto view = observer.view();
+        const auto of_host = co_await check_host(config, view, options.clock);
+        last = show(view, config.policy, flags, options, of_host);
         pause.expires_after(config.policy.scan_period);
         co_await pause.async_wait(asio::use_awaitable);
     }
@@ -233,7 +253,8 @@ Result<int> show_when_healthy(const StatusFlags& flags, const Options& options) 
     const auto config = options.configuration_to_connect();
     if (!config) return fail(config.error());
 
-    const auto waited = commands::wait_for_health(*config, *timeout, flags.inventory, progress(options));
+    const auto current = commands::probe_current_cluster(*config, options.clock, false).config;
+    const auto waited = commands::wait_for_health(current, *timeout, flags.inventory, progress(options));
     auto code = show(waited.view, waited.policy, flags, options);
     if (!code || *code != done || waited.obstacle.empty()) return code;
     return fail(ErrorCode::timeout, "the cluster is not ready yet: " + waited.obstacle);
@@ -258,13 +279,15 @@ Result<int> run(const StatusFlags& flags, const Options& options) {
     }
     const auto config = options.configuration_to_look();
     if (!config) return fail(config.error());
-    if (flags.watch) return keep_showing(*config, flags, options);
-    std::optional<server::DiskUse> disk;
+    const auto current = commands::probe_current_cluster(*config, options.clock, flags.inventory);
+    if (flags.watch) return keep_showing(current.config, flags, options);
+
+    Alerts of_host;
     asio::io_context io{1};
-    asio::co_spawn(io, monitor::ask_disk(*config),
-                   [&](const std::exception_ptr&, std::optional<server::DiskUse> seen) { disk = seen; });
+    asio::co_spawn(io, check_host(current.config, current.view, options.clock),
+                   [&](const std::exception_ptr&, Alerts found) { of_host = std::move(found); });
     io.run();
-    return show(monitor::look_once(*config, options.clock, flags.inventory), config->policy, flags, options, disk);
+    return show(current.view, current.config.policy, flags, options, of_host);
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set)
+            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set | --reset | --without)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
                 ((++i < COMP_CWORD)) || continue
                 [[ $word == -c || $word == --config ]] && config=--config=${COMP_WORDS[i]/#\~/$HOME}
@@ -70,8 +70,9 @@ _pgcm() {
             _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config")
             return
             ;;
+        --without) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
         --to) [[ $command == upgrade ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
-        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position) return ;;
+        --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position | --reset) return ;;
         --dbname | --user | --bind | --database | --at | --set | --http-port | --etcd) return ;;
     esac
 
@@ -82,10 +83,10 @@ _pgcm() {
             alter) flags="--addresses -n --dry-run" ;;
             remove | rebuild | recover) flags="-n --dry-run -y --yes" ;;
             restart) flags="--rolling --pending -n --dry-run -y --yes" ;;
-            settings) flags="--restart -n --dry-run -y --yes" ;;
+            settings) flags="--restart --reset -n --dry-run -y --yes" ;;
             probe) flags="-i --inventory" ;;
             status) flags="--view -w --watch --wait -i --inventory --plugin" ;;
-            elect) flags="--view --replay" ;;
+            elect) flags="--without --view --replay" ;;
             promote) flags="--force --why -n --dry-run -y --yes" ;;
             demote) flags="--to --method -n --dry-run -y --yes" ;;
             follow) flags="--to -n --dry-run" ;;
@@ -95,7 +96,7 @@ _pgcm() {
             sync-standby) flags="-n --dry-run" ;;
             watch) flags="--once -n --dry-run" ;;
             serve) flags="--listen --http-config" ;;
-            history) flags="--since --explain --story --export --journal" ;;
+            history) flags="--since --timeline --local --explain --story --export --journal" ;;
             dsn) flags="--format --readers --pooler --dbname --user" ;;
             operation) flags="--wait --cancel -n --dry-run" ;;
             upgrade) flags="--to --check --bin-dir --set --rollback --finish --abandon -n --dry-run -y --yes" ;;
@@ -103,6 +104,7 @@ _pgcm() {
         case "$command $part" in
             'config check') flags="--offline" ;;
             'config set' | 'config unset' | 'witness add' | 'pooler add' | 'pooler remove') flags="-n --dry-run" ;;
+            'config monitor') flags="--address -n --dry-run -y --yes" ;;
             'config haproxy') flags="--bind" ;;
             'config pgbouncer') flags="--output --dir --database -n --dry-run" ;;
             'witness remove' | 'hba remove') flags="-n --dry-run -y --yes" ;;
@@ -132,8 +134,8 @@ _pgcm() {
             ;;
         config)
             case $part in
-                '') _pgcm_offer "$cur" < <(printf '%s\n' check show set unset import init haproxy pgbouncer) ;;
-                import) _pgcm_files "$cur" ;;
+                '') _pgcm_offer "$cur" < <(printf '%s\n' check show set unset import init monitor haproxy pgbouncer) ;;
+                import | monitor) _pgcm_files "$cur" ;;
             esac
             ;;
     esac

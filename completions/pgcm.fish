@@ -10,7 +10,7 @@ function __pgcm_words
         end
         switch $token
             case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --addresses --pgdata --durability --position \
-                --format --dbname --user --bind --output --dir --database --at --bin-dir --set -I --instance --http-port --http-config \
+                --format --dbname --user --bind --output --dir --database --at --bin-dir --set --reset --without -I --instance --http-port --http-config \
                 --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file
                 set value yes
             case '-*'
@@ -121,6 +121,7 @@ complete -c pgcm -n '__pgcm_at init' -l etcd-auth-file -r -F -d 'File with the u
 complete -c pgcm -n '__pgcm_at init' -l http-port -x -d 'HTTP port of the agents'
 complete -c pgcm -n '__pgcm_at init' -l durability -x -a 'auto strict relaxed async' -d 'When commits wait for a standby'
 complete -c pgcm -n '__pgcm_at init' -l restart -d 'Restart the server if needed, disconnecting its clients'
+complete -c pgcm -n '__pgcm_at settings' -l reset -x -d 'Remove a parameter'
 complete -c pgcm -n '__pgcm_at settings' -l restart -d 'Follow with a rolling restart if a parameter requires it'
 complete -c pgcm -n '__pgcm_at alter; or __pgcm_at remove; or __pgcm_at rebuild; or __pgcm_at restart' -a '(__pgcm_nodes)' -d Node
 complete -c pgcm -n '__pgcm_needs_part pause; or __pgcm_needs_part resume' -a '(__pgcm_nodes)' -d Node
@@ -132,8 +133,11 @@ complete -c pgcm -n '__pgcm_at status' -l view -r -F -d 'Assess a saved view'
 complete -c pgcm -n '__pgcm_at status' -s w -l watch -d 'Refresh every scan_period'
 complete -c pgcm -n '__pgcm_at status' -l wait -d 'Wait until the cluster is healthy'
 complete -c pgcm -n '__pgcm_at status' -l plugin -d 'Use the output and exit codes of Nagios plugins'
+complete -c pgcm -n '__pgcm_at elect' -l without -x -a '(__pgcm_nodes)' -d 'What would happen if this node were lost'
 complete -c pgcm -n '__pgcm_at elect' -l view -r -F -d 'Evaluate a saved view or journal'
 complete -c pgcm -n '__pgcm_at elect' -l replay -r -F -d 'Replay the decisions of a journal or bundle'
+complete -c pgcm -n '__pgcm_at history' -l timeline -d 'Only the main events of all nodes'
+complete -c pgcm -n '__pgcm_at history' -l local -d 'Connect to no other node'
 complete -c pgcm -n '__pgcm_at history' -l since -x -d 'Start of the period: 2h, or a time'
 complete -c pgcm -n '__pgcm_at history' -l explain -x -d 'One decision in full, by its number'
 complete -c pgcm -n '__pgcm_at history' -l story -x -d 'Print one decision as a test case'
@@ -162,11 +166,11 @@ complete -c pgcm -n '__pgcm_at upgrade' -l set -x -d 'A setting for the new vers
 complete -c pgcm -n '__pgcm_at upgrade' -l rollback -d 'Return to the old copy, and lose the writes since the upgrade'
 complete -c pgcm -n '__pgcm_at upgrade' -l finish -d 'Delete the unused copy on all nodes'
 complete -c pgcm -n '__pgcm_at upgrade' -l abandon -d 'Leave an upgrade whose primary is lost'
-for command in init remove rebuild restart settings promote demote switchover pause recover upgrade 'witness remove' 'hba add' 'hba remove'
+for command in init remove rebuild restart settings promote demote switchover pause recover upgrade 'config monitor' 'witness remove' 'hba add' 'hba remove'
     complete -c pgcm -n "__pgcm_at $command" -s y -l yes -d 'Do not prompt for confirmation'
 end
 for command in init join alter remove rebuild restart settings promote demote follow switchover pause resume sync-standby watch \
-    recover operation upgrade 'config set' 'config unset' 'config pgbouncer' 'witness add' 'witness remove' 'hba add' \
+    recover operation upgrade 'config set' 'config unset' 'config monitor' 'config pgbouncer' 'witness add' 'witness remove' 'hba add' \
     'hba remove' 'pooler add' 'pooler remove'
     complete -c pgcm -n "__pgcm_at $command" -s n -l dry-run -d 'Show what would be done, without changing anything'
 end
@@ -184,6 +188,9 @@ complete -c pgcm -n '__pgcm_needs_part config' -a set -d 'Set keys for the whole
 complete -c pgcm -n '__pgcm_needs_part config' -a unset -d 'Remove cluster-wide keys'
 complete -c pgcm -n '__pgcm_needs_part config' -a haproxy -d 'Print a configuration of HAProxy for this cluster'
 complete -c pgcm -n '__pgcm_at config haproxy' -l bind -x -d 'Where HAProxy listens for the primary'
+complete -c pgcm -n '__pgcm_needs_part config' -a monitor -d 'Write the configuration of a monitoring host'
+complete -c pgcm -n '__pgcm_at config monitor' -F
+complete -c pgcm -n '__pgcm_at config monitor' -l address -x -d 'Admit this address or network'
 complete -c pgcm -n '__pgcm_needs_part config' -a pgbouncer -d 'Print pgbouncer.ini for this cluster, or write the file of each node'
 complete -c pgcm -n '__pgcm_at config pgbouncer' -l output -x -a '(__fish_complete_directories)' -d 'Write the file of each node here'
 complete -c pgcm -n '__pgcm_at config pgbouncer' -l dir -x -a '(__fish_complete_directories)' -d 'Where PgBouncer has the files'

@@ -53,7 +53,7 @@ std::string admission_sql(const config::Config& config) {
 SELECT current_setting('hba_file'), current_setting('ssl'), pg_is_in_recovery(), invited,
        (NOT invited AND EXISTS (SELECT FROM pgcm.invitation)) OR EXISTS (
            SELECT FROM pgcm.client_addresses WHERE expires_at IS NOT NULL AND ({0} OR {1} OR expires_at < now())),
-       node, host(address)
+       node, host(address), has_table_privilege('pgcm.client_addresses', 'INSERT'), current_setting('is_superuser')
   FROM pgcm.invitation_is_valid() invited LEFT JOIN pgcm.client_addresses ON {0} OR expires_at > now())",
                        belongs_to_member(config), join_needs_more_time);
 }
@@ -63,6 +63,8 @@ Admission read_admission(const config::Config& config, const postgres::Table& re
     Admission admission;
     admission.is_primary = first.at(2) == "f";
     admission.needs_maintenance = first.at(4) == "t";
+    admission.is_protected = first.at(7) == "f";
+    admission.can_be_protected = !admission.is_protected && first.at(8) == "off";
 
     auto& block = admission.block;
     block.file = first.at(0).value_or("");

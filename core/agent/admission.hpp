@@ -10,6 +10,8 @@ struct Admission {
     HbaBlock block;
     bool is_primary = false;
     bool needs_maintenance = false;  // admission_maintenance_sql() would change something
+    bool is_protected = false;       // pgcm's role cannot add client addresses
+    bool can_be_protected = false;   // it can, and is no superuser
 };
 
 // The host in its conninfo. Client addresses are recorded with it, so that they lapse when the node moves.
@@ -23,6 +25,8 @@ Admission read_admission(const config::Config& config, const postgres::Table& re
 // For the primary. Erases an expired invitation and the addresses of abandoned joins, extends those of a join that is
 // still copying, and ties those of a new member to its membership.
 std::string admission_maintenance_sql(const config::Config& config);
+// For a superuser on the primary.
+inline constexpr std::string_view protect_addresses_sql = "REVOKE INSERT, UPDATE ON pgcm.client_addresses FROM pgcm;";
 // For the primary. Records that a member connects from this address.
 std::string record_address_sql(const config::Node& node, const std::string& address);
 

@@ -5,15 +5,16 @@
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
-#include "agent/source_addresses.hpp"
+#include "agent/child_call.hpp"
+#include "failover/agent_reports.hpp"
 #include "failover/alerts.hpp"
 #include "failover/decide.hpp"
 #include "failover/membership/change_checks.hpp"
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
-#include "failover/readiness.hpp"
 #include "failover/switchover_cascade.hpp"
 #include "model/agent_status.hpp"
+#include "os/files.hpp"
 #include "os/service_manager.hpp"
 #include "postgres/role_settings.hpp"
 
@@ -70,6 +71,8 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
     };
     if (options_.dry_run) return;
     host_checks_.emplace(io, config_);
+    if (!options_.once)
+        node_checker_.emplace(io.get_executor(), config_, around_.clock, observer_, local_node_->data());
     hooks_ = std::make_unique<Hooks>(io.get_executor(), config_, around_.clock,
                                      [this](Level level, const std::string& text, const Facts& facts) {
                                          around_.log.say(level, "hook", text, facts);
@@ -102,10 +105,19 @@ View Agent::look() {
 }
 
 std::string Agent::status_message() const {
-    auto message = failover::with_host_alerts(failover_.remark(), own_alerts());
-    message = with_source_addresses(std::move(message), hba_updater_.source_addresses(), config_);
+    auto message = hba_updater_.with_report(failover_.remark());
     if (resumed_ && knows_pause([this](const Pause& pause) { return pause.since == *resumed_; }))
         message = with_resumed(std::move(message), *resumed_);
+    if (last_view_) {
+        // A failed action is kept until it succeeds. The other hosts need it only as the cause of a node's trouble.
+        auto alerts = own_alerts();
+        const auto& local = *last_view_->local_node();
+        if (local.role == Role::primary || local.wal_receiver)
+            std::erase_if(alerts, [](const Alert& alert) { return alert.code == AlertCode::operation_failed; });
+
+        message = failover::with_unreachable_witnesses(std::move(message), *last_view_);
+        message = failover::with_host_alerts(std::move(message), alerts, *last_view_);
+    }
     return failover::with_protocol_version(std::move(message));
 }
 
@@ -148,6 +160,7 @@ failover::Output Agent::step(failover::Learned learned) {
     }
     if (output.turn) publish(*output.turn);
     if (output.turn) poolers_.observe(output.turn->view);
+    if (output.turn && node_checker_) node_checker_->observe(output.turn->view, working_ > 0 || output.begin);
     if (output.state) write_state(*output.state);
     if (options_.for_real()) {
         const auto limit = config_.policy.suspect_after;
@@ -170,6 +183,7 @@ void Agent::publish(const failover::Turn& turn) {
     result.verdict = failover::verdict(result.view, result.alerts);
     auto snapshot = seen(result, failover_.state(), config_.policy, around_.turns);
     snapshot.reads = !config_.local || config_.find(*config_.local)->takes_readers();
+    snapshot.policy = shared_policy_;
     has_published_ = has_published_ || !awaits_lease_after_reload(turn.view);
     if (has_published_) around_.publisher.publish(std::move(snapshot));
     tell_alive();
@@ -357,6 +371,8 @@ asio::awaitable<bool> Agent::once() {
         asio::steady_timer pause(io_, milliseconds{100});
         co_await pause.async_wait(asio::use_awaitable);
     }
+    if (options_.for_real()) co_await complete_timer_run();
+    well = well && !poolers_.problem();
     if (hooks_) co_await hooks_->settled();
     stop();
     if (options_.for_real()) {
@@ -366,6 +382,22 @@ asio::awaitable<bool> Agent::once() {
     co_return well;
 }
 
+// No agent stays to repoint the poolers, or to show by its sessions that this node takes part.
+asio::awaitable<void> Agent::complete_timer_run() {
+    if (!config_.poolers.empty()) {
+        co_await observer_.prober().look_once(false);  // this run may have promoted the server
+        co_await poolers_.tend_once(look());
+    }
+    if (!local_accepts()) co_return;
+
+    const auto record = [path = config_.server.data_dir + "/" + std::string{timer_run_file},
+                         status = status_message()] {
+        return write_unsynced(path, status).map([] { return std::string{}; });
+    };
+    const auto recorded = co_await call_in_child(config_.server.run_as, record);
+    if (!recorded) around_.log.say(Level::warning, "state", "could not record this run: " + recorded.error().what);
+}
+
 void Agent::stop() {
     if (stopping_) return;
     stopping_ = true;
@@ -373,6 +405,8 @@ void Agent::stop() {
     if (hooks_) hooks_->stop();
     hba_updater_.stop();
     poolers_.stop();
+    if (node_checker_) node_checker_->stop();
+    commit_poll_.cancel();
     observer_.prober().stop();
     abandon_.emit(asio::cancellation_type::terminal);
     cancel_move_check_.emit(asio::cancellation_type::terminal);

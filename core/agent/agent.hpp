@@ -10,6 +10,8 @@
 #include "agent/lease_executor.hpp"
 #include "agent/local_node.hpp"
 #include "agent/move_check.hpp"
+#include "agent/node_checker.hpp"
+#include "agent/outage_meter.hpp"
 #include "agent/publish.hpp"
 #include "agent/slot_keeper.hpp"
 #include "monitor/host_watch.hpp"
@@ -63,6 +65,7 @@ class Agent {
     void tell_changes(const TurnResult& result);
     void tell_outage(const View& view);
     bool awaits_lease_after_reload(const View& view) const;
+    asio::awaitable<void> complete_timer_run();
     void start_planned_operation(const View& view);
     void look_for_members(const View& view);
     asio::awaitable<void> read_members(NodeName from);
@@ -125,19 +128,23 @@ class Agent {
     std::string told_;                                      // change_key() of the last turn that was told
     std::map<std::string, std::optional<Alert>> standing_;  // alerts, and reasons without one, of that turn
     AlertFilter alert_filter_;
-    std::optional<HostChecks> host_checks_;  // empty where nothing is acted on
-    std::optional<SlotKeeper> slot_keeper_;  // empty unless it acts, and stays for longer than one turn
-    std::optional<BootTime> committed_at_;   // when a primary was last seen able to commit
-    std::optional<NodeName> lost_primary_;   // until a primary can commit again
-    ScanSchedule scans_{};                   // of all that it does every scan_period
+    std::optional<HostChecks> host_checks_;    // empty where nothing is acted on
+    std::optional<SlotKeeper> slot_keeper_;    // empty unless it acts, and stays for longer than one turn
+    std::optional<NodeChecker> node_checker_;  // likewise
+    OutageMeter outage_;
+    BootTime promoted_at_{};  // when the last promotion of the local server ended
+    const std::shared_ptr<const Policy> shared_policy_ = std::make_shared<const Policy>(config_.policy);  // for HTTP
+    ScanSchedule scans_{};  // of all that it does every scan_period
     asio::steady_timer tick_;
     asio::steady_timer again_;
     asio::steady_timer host_tick_;
+    asio::steady_timer commit_poll_{io_};
     asio::cancellation_signal abandon_;
     asio::cancellation_signal cancel_move_check_;
     BootTime moves_due_at_{};
     std::map<NodeName, std::string> move_messages_;  // as last logged
     bool checks_moves_ = false;
+    bool had_moves_ = true;             // at the last check; the configuration may have been loaded with some
     std::optional<WallTime> resumed_;   // the pause that `pgcm resume` ended on this host
     std::vector<Action> told_dry_run_;  // what a dry run has told that it would do
     bool resume_marker_failed_ = false;

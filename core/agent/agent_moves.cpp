@@ -29,30 +29,35 @@ void Agent::check_for_moves() {
     host->path = config_.path;
     host->cluster = config_.cluster;
     host->state_dir = config_.state_dir;
-    checks_moves_ = around_.disk.submit([this, host, now = around_.clock.wall(), post = poster_.post()] {
-        const auto written = config::read_moves(host->state_dir);
-        const auto stored = written.empty() ? fail("no moves") : config::load_stored_membership(*host);
-        const auto moves = stored ? config::current_moves(written, stored->config, now) : config::Moves{};
+    checks_moves_ =
+        around_.disk.submit([this, host, had_moves = had_moves_, now = around_.clock.wall(), post = poster_.post()] {
+            const auto written = config::read_moves(host->state_dir);
+            const auto stored =
+                written.empty() && !had_moves ? fail("no moves") : config::load_stored_membership(*host);
+            const auto moves = stored ? config::current_moves(written, stored->config, now) : config::Moves{};
 
-        // A lapsed move would apply again if its node returned to the old address. A failure is retried.
-        const auto prune = [&](config::Moves& all) { all = config::current_moves(all, stored->config, now); };
-        if (stored && moves != written) (void)config::update_moves(host->state_dir, prune);
+            // A lapsed move would apply again if its node returned to the old address. A failure is retried.
+            const auto prune = [&](config::Moves& all) { all = config::current_moves(all, stored->config, now); };
+            if (stored && moves != written) (void)config::update_moves(host->state_dir, prune);
 
-        post([this, stored, moves] {
-            checks_moves_ = false;
-            hba_updater_.admit(hosts_to_admit(moves));
-            if (stored && !stopping_) follow_moves(*stored, moves);
+            post([this, stored, moves] {
+                checks_moves_ = false;
+                had_moves_ = !moves.empty();
+                hba_updater_.admit(hosts_to_admit(moves));
+                if (stored && !stopping_) follow_moves(*stored, moves);
+            });
         });
-    });
 }
 
 void Agent::follow_moves(const config::StoredMembership& stored, const config::Moves& moves) {
     if (stored.members.edition != config_.policy.members) return;  // a reload is under way
 
-    for (const auto& move : moves) {
-        const auto* node = config_.find(move.node);
-        // This reloads the configuration, which has the verified moves.
-        if (move.is_verified && node != nullptr && node->conninfo != move.to)
+    // A move was verified or taken back. The configuration is reloaded with those that are verified now.
+    for (const auto& member : stored.config.nodes) {
+        const auto move = std::ranges::find(moves, member.name, &config::Move::node);
+        const auto& wanted = move != moves.end() && move->is_verified ? move->to : member.conninfo;
+        const auto* node = config_.find(member.name);
+        if (node != nullptr && node->conninfo.addresses() != wanted.addresses())
             return around_.take_members(stored.members);
     }
     if (std::ranges::none_of(moves, &config::Move::is_pending)) return;

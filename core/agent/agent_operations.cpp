@@ -199,6 +199,7 @@ asio::awaitable<void> Agent::perform(Action action, View view) {
     note(name, EventState::begins, output::words(action));
     const auto done = co_await action_executor_->perform(action, view);
     const auto took = to_ms(around_.clock.now() - began);
+    if (done && action.kind == ActionKind::promote) promoted_at_ = around_.clock.now();
     note(name, state_of(done), done ? *done : done.error().what, took);
     if (done)
         around_.log.say(Level::info, "operation", output::words(action) + "; " + *done,

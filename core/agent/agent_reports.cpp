@@ -2,9 +2,8 @@
 #include <utility>
 
 #include "agent/agent.hpp"
+#include "failover/agent_reports.hpp"
 #include "failover/alerts.hpp"
-#include "failover/readiness.hpp"
-#include "model/sync_set.hpp"
 #include "output/units.hpp"
 #include "output/words.hpp"
 
@@ -20,16 +19,6 @@ Facts keys(std::string name, std::string_view value, const std::optional<NodeNam
     Facts keys{{std::move(name), std::string(value)}};
     if (node) keys.push_back({"node", node->str()});
     return keys;
-}
-
-bool can_commit(const Observation& primary) {
-    const auto required = read_sync_names(primary.synchronous_standby_names.value_or(""));
-    if (!required || !primary.replicas) return true;
-    // The states are empty for a role without pg_monitor.
-    const auto confirms = [](const Replica& replica) {
-        return replica.state.value_or("streaming") == "streaming" && replica.sync_state != "async";
-    };
-    return std::ranges::count_if(*primary.replicas, confirms) >= required->count;
 }
 
 }  // namespace
@@ -57,9 +46,12 @@ void Agent::tell_changes(const TurnResult& result) {
     const auto key = [](std::string_view name, const std::optional<NodeName>& node) {
         return std::string(name) + " " + (node ? node->str() : "");
     };
+    // The reasons would still be those of a cluster without a primary.
+    const auto* local = result.view.local_node();
+    const bool predates_promotion = local != nullptr && local->role != Role::primary && local->asked_at < promoted_at_;
     for (const auto& reason : result.decision.reasons) {
         const auto id = key(name_of(reason.rule), reason.node);
-        if (!standing_.contains(id))
+        if (!standing_.contains(id) && !predates_promotion)
             around_.log.say(reason.rule == Rule::operation_running ? Level::debug : Level::info, "reason",
                             output::words(reason), keys("rule", name_of(reason.rule), reason.node));
         standing[id].reset();
@@ -84,27 +76,32 @@ void Agent::tell_changes(const TurnResult& result) {
     standing_ = std::move(standing);
 }
 
-// What a failover came to, in one line of the new primary's log. The outage includes the time in which commits waited
-// for a synchronous standby, before and after the promotion.
+// What a change of the primary came to, in one line of the new primary's log.
 void Agent::tell_outage(const View& view) {
-    const auto serving = primaries(view, cluster_system(view, failover_.state().system_identifier));
-    if (serving.empty() && !lost_primary_) lost_primary_ = failover_.state().last_primary;
-    if (serving.size() != 1 || !can_commit(*serving.front())) return;
+    const auto outage = outage_.observe(view, failover_.state());
 
-    const auto& primary = *serving.front();
-    const auto began = std::exchange(committed_at_, primary.asked_at - primary.commit_wait.value_or(0ms));
-    const auto lost = std::exchange(lost_primary_, std::nullopt);
-    if (!lost || primary.node != view.local) return;
-
-    auto text = primary.node.str() + (lost == primary.node ? " is primary again" : " took over from " + lost->str());
-    Facts facts{{"from", lost->str()}, {"to", primary.node.str()}};
-    if (began) {
-        const auto outage = to_ms(view.at - *began);
-        text +=
-            "; no commit was possible for about " + output::duration(outage) + ", plus the clients' time to reconnect";
-        facts.push_back({"outage_ms", outage.count()});
+    // No event shows when the first standby can confirm commits.
+    constexpr milliseconds commit_poll_interval = 25ms, longest_commit_poll = 5s;
+    if (outage_.is_in_outage() && view.at < promoted_at_ + longest_commit_poll) {
+        commit_poll_.expires_after(commit_poll_interval);
+        commit_poll_.async_wait([this](const boost::system::error_code& cancelled) {
+            if (cancelled || stopping_) return;
+            probes_awaited_until_ = around_.clock.now() + config_.policy.probe_timeout;
+            observer_.prober().kick(*config_.local);
+        });
     }
-    around_.log.say(Level::info, "failover", text, facts);
+    if (!outage || outage->to != view.local) return;
+
+    const auto& [from, to, duration, is_switchover] = *outage;
+    auto text = to.str() + (from == to ? " is primary again" : " took over from " + from.str());
+    Facts facts{{"from", from.str()}, {"to", to.str()}};
+    if (duration) {
+        text += "; no commit was possible for about " + output::duration(*duration) +
+                ", plus the clients' time to reconnect";
+        facts.push_back({"outage_ms", duration->count()});
+    }
+    const bool is_failover = from != to && !is_switchover;
+    around_.log.say(is_failover ? Level::warning : Level::info, is_switchover ? "switchover" : "failover", text, facts);
 }
 
 Alerts Agent::alerts_to_report(const View& view) {
@@ -115,7 +112,7 @@ Alerts Agent::alerts_to_report(const View& view) {
             const bool of_this_agent = failover::is_host_alert(alert.code) || alert.code == AlertCode::agent_missing;
             return of_this_agent && alert.node == config_.local;
         });
-    for (auto& alert : own_alerts()) alerts.push_back(std::move(alert));
+    for (auto& alert : own_alerts()) alerts.emplace_back(std::move(alert)).instance = config_.policy.instance;
     if (!options_.once) return alert_filter_.apply(std::move(alerts), view);
 
     // Under cron, the other agents are connected only for a moment too.
@@ -128,6 +125,10 @@ Alerts Agent::own_alerts() const {
     const auto add = [&](AlertCode code, Severity severity, Facts facts = {}) {
         alerts.push_back({code, severity, config_.local, std::move(facts)});
     };
+    if (node_checker_) std::ranges::copy(node_checker_->alerts(), std::back_inserter(alerts));
+    auto rejection = host_checks_ ? host_checks_->configuration_error() : "";
+    if (rejection.empty() && around_.reload_error != nullptr) rejection = *around_.reload_error;
+    if (!rejection.empty()) add(AlertCode::configuration_rejected, Severity::warning, {{"message", rejection}});
     if (state_lost_ || around_.disk.is_full()) add(AlertCode::state_unwritable, Severity::warning);
     if (const auto disk = host_.disk() ? monitor::alert_of(*host_.disk(), config_.local) : std::nullopt)
         alerts.push_back(*disk);

@@ -5,6 +5,7 @@
 #include <boost/asio/experimental/awaitable_operators.hpp>
 
 #include "agent/agent.hpp"
+#include "config/stored_conninfo.hpp"
 #include "config/transition.hpp"
 #include "etcd/setup.hpp"
 #include "postgres/witness_record.hpp"
@@ -41,7 +42,8 @@ void Agent::check_for_proposed_witness() {
         const auto witness = config::proposed_witness(*members);
         if (!witness) return;
         post([this, witness] {
-            if (!stopping_) asio::co_spawn(io_, test_witness_login(*witness), asio::detached);
+            if (!stopping_)
+                asio::co_spawn(io_, test_witness_login(config::restricted_witness(*witness, config_)), asio::detached);
         });
     });
 }

@@ -5,6 +5,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <nlohmann/json.hpp>
 
+#include "agent/admin/key.hpp"
 #include "agent/child_call.hpp"
 #include "agent/source_addresses.hpp"
 #include "os/files.hpp"
@@ -128,7 +129,13 @@ asio::awaitable<void> HbaUpdater::update() {
     auto& block = admission.block;
     if (has_admin_schema_) admin_.read_status(*result);
 
-    collect_source_addresses();
+    // Does not block: the peers' names are resolved already.
+    source_addresses_ = source_addresses_towards(peer_addresses_);
+    for (const auto& address : source_addresses_) member_sources_.emplace(config_.local->str(), address);
+    co_await refresh_admin_key();
+    auto reports = read_source_reports(observer_.view(), config_, admin_key_);
+    member_sources_.merge(admission.is_protected ? reports.authentic : reports.all);
+
     auto changes = admission.needs_maintenance ? admission_maintenance_sql(config_) : std::string{};
     for (const auto& node : config_.nodes)
         for (const auto& source : member_sources_)
@@ -144,14 +151,35 @@ asio::awaitable<void> HbaUpdater::update() {
         applied_ = done ? block : HbaBlock{};
         applied_at_ = clock_.now();
     }
-    if (admission.is_primary && !changes.empty()) co_await query(std::move(changes));
+    if (!admission.is_primary) co_return;
+    if (!changes.empty()) co_await store(std::move(changes), admission.is_protected);
+
+    // An agent of an earlier release would neither be admitted nor be able to maintain the table.
+    if (admission.can_be_protected && reports.all_members_sign && clock_.now() >= protection_due_at_) {
+        protection_due_at_ = clock_.now() + hba_refresh_interval;
+        (void)co_await admin_.run_as_superuser(std::string{protect_addresses_sql});  // the site may allow no such login
+    }
 }
 
-// Does not block: the peers' names are resolved already.
-void HbaUpdater::collect_source_addresses() {
-    source_addresses_ = source_addresses_towards(peer_addresses_);
-    for (const auto& address : source_addresses_) member_sources_.emplace(config_.local->str(), address);
-    member_sources_.merge(reported_source_addresses(observer_.view(), config_));
+asio::awaitable<void> HbaUpdater::refresh_admin_key() {
+    if (clock_.now() < key_due_at_) co_return;
+    key_due_at_ = clock_.now() + hba_refresh_interval;
+    const auto read_key = [state_dir = config_.state_dir] { return read_admin_key(state_dir); };
+    const auto key = co_await call_in_child(config_.server.run_as, read_key);
+    admin_key_ = key.value_or("");
+}
+
+asio::awaitable<void> HbaUpdater::store(std::string changes, bool as_superuser) {
+    if (!as_superuser) {
+        co_await query(std::move(changes));
+        co_return;
+    }
+    const auto stored = co_await admin_.run_as_superuser(std::move(changes));
+    if (!stored) warn(stored.error());
+}
+
+std::string HbaUpdater::with_report(std::string status_message) const {
+    return with_source_addresses(std::move(status_message), source_addresses_, config_, admin_key_);
 }
 
 asio::awaitable<bool> HbaUpdater::apply(HbaBlock block) {

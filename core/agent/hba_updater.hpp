@@ -22,8 +22,8 @@ class HbaUpdater {
     void stop();
     // Also these hosts, to which members are moving.
     void admit(NodeHosts hosts) { new_hosts_ = std::move(hosts); }
-    // From which this host connects to the other members.
-    const std::set<std::string>& source_addresses() const { return source_addresses_; }
+    // Adds from which addresses this host connects to the other members.
+    std::string with_report(std::string status_message) const;
 
   private:
     template <class T>
@@ -33,7 +33,8 @@ class HbaUpdater {
     Task<bool> was_set_up_by_init();
     Task<void> connect(postgres::Conninfo conninfo);
     Task<void> update();
-    void collect_source_addresses();
+    Task<void> refresh_admin_key();
+    Task<void> store(std::string changes, bool as_superuser);
     Task<bool> apply(HbaBlock block);
     // Both are empty after a failure, which they log.
     Task<std::optional<postgres::Table>> query(std::string sql);
@@ -55,6 +56,8 @@ class HbaUpdater {
     NodeHosts new_hosts_;
     std::set<std::string> source_addresses_;
     NodeHosts member_sources_;  // of all members; they stay admitted while a member's agent is out of reach
+    std::string admin_key_;     // empty: this host has none
+    BootTime key_due_at_{}, protection_due_at_{};
     std::string last_warning_;
     bool has_schema_ = false, has_admin_schema_ = false;
     bool stopped_ = false;

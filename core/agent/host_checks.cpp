@@ -1,7 +1,9 @@
 #include "agent/host_checks.hpp"
 
+#include <filesystem>
 #include <sstream>
 
+#include "config/load.hpp"
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
 
@@ -17,8 +19,18 @@ bool runs_deleted_binary(const std::string& data_dir) {
     return program_of(postmaster).ends_with("/postgres (deleted)");
 }
 
+// The old copy is the way back, and nobody is paged for keeping it a day.
+std::optional<Severity> unfinished_upgrade(const std::string& state_dir) {
+    std::error_code missing;
+    const auto changed = std::filesystem::last_write_time(state_dir + "/upgrade.json", missing);
+    if (missing) return std::nullopt;
+    return std::filesystem::file_time_type::clock::now() - changed > 24h ? Severity::warning : Severity::notice;
+}
+
 Alerts check_host(const std::optional<NodeName>& node, const std::string& data_dir, const std::string& state_dir) {
     Alerts alerts;
+    if (const auto severity = unfinished_upgrade(state_dir))
+        alerts.push_back({AlertCode::upgrade_unfinished, *severity, node, {}});
     if (runs_deleted_binary(data_dir)) alerts.push_back({AlertCode::binary_replaced, Severity::warning, node, {}});
 
     // Each line is "unarchived PATH" or "diverged PATH".
@@ -32,16 +44,27 @@ Alerts check_host(const std::optional<NodeName>& node, const std::string& data_d
 
 }  // namespace
 
+// The next agent would not start. The file is parsed only when it has changed.
+HostChecks::CheckedFile HostChecks::check_file(const std::string& path, const CheckedFile& before) {
+    const auto text = read_file(path);
+    if (!text || *text == before.text) return before;  // an agent may have given up the right to read it
+
+    const auto loaded = config::load(path);
+    return {*text, loaded ? "" : loaded.error().what};
+}
+
 void HostChecks::refresh(BootTime now) {
     if (running_ || now < due_) return;
     due_ = now + host_check_period;
-    running_ = thread_.submit([this, node = config_.local, data_dir = config_.server.data_dir,
-                               state_dir = config_.state_dir, post = poster_.post()] {
-        post([this, alerts = check_host(node, data_dir, state_dir)] {
-            alerts_ = alerts;
-            running_ = false;
+    running_ =
+        thread_.submit([this, node = config_.local, data_dir = config_.server.data_dir, state_dir = config_.state_dir,
+                        path = config_.path, before = file_, post = poster_.post()] {
+            post([this, alerts = check_host(node, data_dir, state_dir), file = check_file(path, before)] {
+                alerts_ = alerts;
+                file_ = file;
+                running_ = false;
+            });
         });
-    });
 }
 
 }  // namespace pgcm::agent

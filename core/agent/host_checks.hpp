@@ -14,14 +14,22 @@ class HostChecks {
     // Begins the next check if one is due, and returns at once.
     void refresh(BootTime now);
     const Alerts& alerts() const { return alerts_; }
+    // Why the configuration file is invalid; empty: it is valid.
+    const std::string& configuration_error() const { return file_.error; }
 
   private:
+    struct CheckedFile {
+        std::string text, error;
+    };
+    static CheckedFile check_file(const std::string& path, const CheckedFile& before);
+
     const config::Config& config_;
     LoopPoster poster_;
     DiskWriter thread_;  // its own, so that a stalled data directory does not delay the state file
     BootTime due_;
     bool running_ = false;
     Alerts alerts_;
+    CheckedFile file_;
 };
 
 }  // namespace pgcm::agent

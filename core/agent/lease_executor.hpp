@@ -28,9 +28,10 @@ struct AgentContext {
     std::function<void(const std::string& line)> tell = {};
     // The cluster has a newer list of members, which is on disk now.
     std::function<void(const config::Members&)> take_members = {};
-    Guard* guard = nullptr;                // of the local server; null where no lease is used
-    failover::LeaseRecord inherited = {};  // what the last agent of this node left in the lease file
-    WorkerLauncher* workers = nullptr;     // null where no planned operation is carried out
+    Guard* guard = nullptr;                     // of the local server; null where no lease is used
+    failover::LeaseRecord inherited = {};       // what the last agent of this node left in the lease file
+    WorkerLauncher* workers = nullptr;          // null where no planned operation is carried out
+    const std::string* reload_error = nullptr;  // why the last reload was rejected; may be empty or null
 };
 
 class LeaseExecutor {

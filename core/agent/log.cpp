@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "model/instance_hint.hpp"
 #include "os/service_manager.hpp"
 #include "output/units.hpp"
 
@@ -63,12 +64,13 @@ class Sink : public spdlog::sinks::base_sink<std::mutex> {
 
 }  // namespace
 
-Log::Log(config::LogFormat format, int verbosity, const Clock& clock)
+Log::Log(config::LogFormat format, int verbosity, const Clock& clock, std::string instance)
     : format_(format),
       least_(verbosity < 0    ? Level::error
              : verbosity == 0 ? Level::info
                               : Level::debug),
-      clock_(clock) {
+      clock_(clock),
+      instance_(std::move(instance)) {
     spdlog::init_thread_pool(longest_backlog, 1);
     logger_ = spdlog::create_async_nb<Sink>("pgcm");
     logger_->set_level(spdlog::level::trace);
@@ -83,9 +85,15 @@ Log::~Log() {
 void Log::say(Level level, std::string_view event, std::string_view text, const Facts& facts) {
     if (level < least_) return;
     const auto time = stamp(clock_.wall());
+    const auto message = hint_for_instance(std::string{text}, instance_);
+    auto shown = facts;
+    for (auto& [key, value] : shown)
+        if (auto* hint = std::get_if<std::string>(&value); hint != nullptr && key == "hint")
+            *hint = hint_for_instance(*hint, instance_);
+
     logger_->log(spdlog_level(level), "{}",
-                 format_ == config::LogFormat::json ? json_line(time, level, event, text, facts)
-                                                    : text_line(time, level, event, text, facts));
+                 format_ == config::LogFormat::json ? json_line(time, level, event, message, shown)
+                                                    : text_line(time, level, event, message, shown));
 }
 
 }  // namespace pgcm::agent

@@ -17,7 +17,7 @@ enum class Level { debug, info, warning, error };
 class Log {
   public:
     // `verbosity`: -1 only errors, 0 changes, 1 and more: debug too.
-    Log(config::LogFormat format, int verbosity, const Clock& clock);
+    Log(config::LogFormat format, int verbosity, const Clock& clock, std::string instance = {});
     ~Log();  // what was said is written first
 
     // `event` is the stable key of what happened ("decision", "operation", ...), `text` the sentence.
@@ -27,6 +27,7 @@ class Log {
     config::LogFormat format_;
     Level least_;
     const Clock& clock_;
+    std::string instance_;  // for the commands in hints
     std::shared_ptr<spdlog::logger> logger_;
 };
 

@@ -31,7 +31,7 @@ class Runner {
     Runner(config::Config config, const RunOptions& options)
         : options_(options),
           config_(std::move(config)),
-          log_(config_.log_format, options.verbosity, clock_),
+          log_(config_.log_format, options.verbosity, clock_, config_.policy.instance),
           boot_(boot_id()) {}
 
     Result<int> run() {
@@ -65,9 +65,11 @@ class Runner {
             code = run_agent(config_, options_, remembered);
             if (auto done = follow_recovery(remembered); !done) return fail(done.error());
             if (!reload_ || ending_ || options_.once) continue;
-            if (const auto served = serve(http); !served)
-                log_.say(Level::error, "serve", "kept the old HTTP settings: " + served.error().what,
+            if (const auto served = serve(http); !served) {
+                reload_error_ = served.error().what;
+                log_.say(Level::error, "serve", "kept the old HTTP settings: " + reload_error_,
                          {{"hint", served.error().hint}});
+            }
         } while (reload_ && !ending_);
         tell_stopping();
         http.stop();
@@ -180,6 +182,7 @@ class Runner {
         AgentContext around{clock_, log_, publisher_, disk_, turns_, boot_};
         around.guard = guard_ ? &*guard_ : nullptr;
         around.inherited = inherited_;
+        around.reload_error = &reload_error_;
         around.progress = [this](const Step& step) { tell(step); };
         if (options_.tells)
             around.tell = [this](const std::string& line) { output_.submit([line] { write_output(line + "\n"); }); };
@@ -375,18 +378,24 @@ class Runner {
         return {};
     }
 
-    void reread(Agent& agent) {
+    Result<config::Config> load_again() {
         auto fresh = options_.reread ? options_.reread(told_members_) : fail("there is nothing to read again");
-        if (!fresh)
-            return log_.say(Level::error, "configuration", "kept the old configuration: " + fresh.error().what,
-                            {{"hint", fresh.error().hint}});
+        if (!fresh) return fresh;
         if (fresh->local != config_.local || fresh->state_dir != config_.state_dir)
-            return log_.say(Level::error, "configuration",
-                            "kept the old configuration: cluster.local and state.dir change only with a restart");
+            return fail("cluster.local and state.dir change only with a restart");
+
         const auto &old_dir = config_.server.data_dir, &new_dir = fresh->server.data_dir;
         if (options_.for_real() && new_dir != old_dir && real_place(new_dir) != real_place(old_dir))
-            if (const auto claimed = claim_data_directory(new_dir); !claimed)
-                return log_.say(Level::error, "configuration", "kept the old configuration: " + claimed.error().what);
+            if (const auto claimed = claim_data_directory(new_dir); !claimed) return fail(claimed.error());
+        return fresh;
+    }
+
+    void reread(Agent& agent) {
+        auto fresh = load_again();
+        reload_error_ = fresh ? "" : fresh.error().what;
+        if (!fresh)
+            return log_.say(Level::error, "configuration", "kept the old configuration: " + reload_error_,
+                            {{"hint", fresh.error().hint}});
         config_ = std::move(*fresh);
         reload_ = true;
         Facts facts{{"file", config_.path}};
@@ -415,6 +424,7 @@ class Runner {
     failover::LeaseRecord inherited_;
     std::optional<config::Members> recovered_;  // to store when the agent has ended
     bool suspends_ = false;                     // for `pgcm recover`, when the agent has ended
+    std::string reload_error_;
     bool reload_ = false;
     bool ending_ = false;
     bool removed_ = false;  // from the cluster

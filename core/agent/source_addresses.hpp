@@ -1,18 +1,20 @@
 #pragma once
-// The addresses from which the members connect to each other (PROTOCOL.md, "Addresses"). Only a host itself knows its
-// routes, so each agent reports its own in its status message. That reaches a member which does not admit it yet: on
-// the agent's own server, on a third one, or through a session from before the routes changed.
+// Each agent reports in its status message from which addresses its host connects, and the others admit those.
 #include "agent/hba_block.hpp"
 #include "config/config.hpp"
 #include "model/view.hpp"
 
 namespace pgcm::agent {
 
-// Leaves out the local node's configured host, which every member admits.
+// Whoever has the password of pgcm's role can forge a status message, so the report is signed if there is an admin key.
 std::string with_source_addresses(std::string message, const std::set<std::string>& sources,
-                                  const config::Config& config);
+                                  const config::Config& config, const std::string& admin_key);
 
-// What the agents of the members report. Only IP addresses are accepted.
-NodeHosts reported_source_addresses(const View& view, const config::Config& config);
+struct SourceReports {
+    NodeHosts all;
+    NodeHosts authentic;  // signed with this host's admin key
+    bool all_members_sign = true;
+};
+SourceReports read_source_reports(const View& view, const config::Config& config, const std::string& admin_key);
 
 }  // namespace pgcm::agent

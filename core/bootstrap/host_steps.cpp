@@ -13,6 +13,7 @@
 #include "config/instance.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
+#include "model/instance_hint.hpp"
 #include "os/effective_user.hpp"
 #include "os/watch_unit.hpp"
 
@@ -202,8 +203,8 @@ void HostSteps::start_agent(bool reload) {
         if (!server_.is_debian_cluster()) return "disable any other service that starts it";
         return server::with_detail(
             adapt_debian_units(server_, request_.instance),
-            config::hint_for_instance("restart it with `pgcm restart NODE`, not with systemctl or pg_ctlcluster",
-                                      request_.instance, {"restart"}));
+            hint_for_instance("restart it with `pgcm restart NODE`, not with systemctl or pg_ctlcluster",
+                              request_.instance));
     });
     const auto unit = watch_unit(request_.instance);
     step("agent", "enable and start the service " + unit, [&] {

@@ -48,7 +48,10 @@ Result<void> fetch_agent_configuration(InvitingCluster& cluster, const Conninfo&
     const auto sealed = config::parse(cluster.invitation.toml, "the invitation");
     if (!sealed) return fail(sealed.error());
     auto members = config::members_of(*sealed, {});
-    if (const auto stored = config::read_setting(stored_members)) members = *stored;
+    // The new host will trust its file, so that gets only what the invitation allows of the stored membership.
+    if (const auto stored = config::read_setting(stored_members))
+        members = config::parse(cluster.invitation.toml, "the invitation", {}, false, *stored)
+                      .and_then([&](const config::Config& allowed) { return config::members_of(allowed, {}); });
     if (!members) return fail(members.error());
 
     const auto file = query({}, login, "SELECT encode(pgcm.agent_configuration(), 'hex')");

@@ -21,14 +21,19 @@ CREATE TABLE IF NOT EXISTS pgcm.invitation (
 );
 
 -- The addresses from which a node connects. pg_hba.conf admits them until expires_at, and while the membership has that
--- node with that host.
-CREATE TABLE IF NOT EXISTS pgcm.client_addresses (
-    node text,
-    host text,
-    address inet,
-    expires_at timestamptz DEFAULT now() + interval '1 hour',
-    PRIMARY KEY (node, host, address)
-);
+-- node with that host. The primary's agent revokes INSERT and UPDATE once it can write the table as a superuser.
+DO $$ BEGIN
+    IF to_regclass('pgcm.client_addresses') IS NULL THEN
+        CREATE TABLE pgcm.client_addresses (
+            node text,
+            host text,
+            address inet,
+            expires_at timestamptz DEFAULT now() + interval '1 hour',
+            PRIMARY KEY (node, host, address)
+        );
+        GRANT INSERT, UPDATE ON pgcm.client_addresses TO pgcm;
+    END IF;
+END $$;
 
 -- Agents apply the next two tables with a superuser's privileges, so only superusers may write them.
 
@@ -116,7 +121,7 @@ REVOKE ALL ON ALL FUNCTIONS IN SCHEMA pgcm FROM PUBLIC;
 GRANT USAGE ON SCHEMA pgcm TO pgcm, pgcm_join;
 
 GRANT SELECT, DELETE ON pgcm.invitation TO pgcm;
-GRANT SELECT, INSERT, UPDATE, DELETE ON pgcm.client_addresses TO pgcm;
+GRANT SELECT, DELETE ON pgcm.client_addresses TO pgcm;
 GRANT EXECUTE ON FUNCTION pgcm.invitation_is_valid(), pgcm.hba_text() TO pgcm;
 REVOKE ALL ON pgcm.hba, pgcm.deferred_settings FROM PUBLIC, pgcm;  -- in case of default privileges
 GRANT SELECT (version) ON pgcm.hba TO pgcm;

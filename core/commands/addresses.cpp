@@ -90,12 +90,13 @@ class AddressesCommand {
     }
 
     Result<void> hand_to_agent() {
-        config::Moves added;
+        config::Moves added, replaced;
         auto done = update([&](config::Moves& moves) {
             for (auto move : requested_) {
                 const auto old = std::ranges::find(moves, move.node, &config::Move::node);
                 const bool is_repeated = old != moves.end() && old->from == move.from && old->to == move.to;
                 move.is_verified = is_repeated && old->is_verified;
+                if (old != moves.end() && !is_repeated) replaced.push_back(*old);
                 if (old != moves.end()) moves.erase(old);
                 if (!is_repeated) added.push_back(move);
                 moves.push_back(std::move(move));
@@ -104,11 +105,15 @@ class AddressesCommand {
         if (done) done = wait_for_agent();
         if (done) return done;
 
-        // pg_hba.conf must not go on admitting a mistyped address. The first error is the one to report.
+        // pg_hba.conf must not go on admitting a mistyped address. A refusal also takes back the addresses that the
+        // agent has verified meanwhile. The first error is the one to report.
+        const bool is_refused = done.error().code == ErrorCode::refused;
         (void)update([&](config::Moves& moves) {
             std::erase_if(moves, [&](const config::Move& move) {
-                return !move.is_verified && std::ranges::count(added, move.node, &config::Move::node) > 0;
+                const bool is_new = std::ranges::count(added, move.node, &config::Move::node) > 0;
+                return is_new && (is_refused || !move.is_verified);
             });
+            if (is_refused) moves.insert(moves.end(), replaced.begin(), replaced.end());
         });
         return done;
     }

@@ -100,6 +100,7 @@ Result<CommandResult> rebuild(config::Config config, const RebuildOptions& optio
 
 struct SettingsRequest {
     std::vector<std::string> changes{};  // "max_connections=200"; empty: it only looks
+    std::vector<std::string> resets{};   // "work_mem"
     bool restarts = false;               // also the servers that need it for a change
     bool dry_run = false;
     Progress progress{};  // may be empty

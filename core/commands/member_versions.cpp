@@ -42,7 +42,11 @@ Result<config::Config> requested_configuration(config::Config config, const Memb
     if (members && request.alters) members = config::altered(*members, request.alters->node, request.alters->keys);
     if (members && request.reconfigures) members = request.reconfigures->edit(*members);
     if (!members) return fail(members.error());
-    return configuration_with(config, *members);
+
+    auto requested = configuration_with(config, *members);
+    if (!requested || requested->sources.untrusted.empty()) return requested;
+    const auto& ignored = requested->sources.untrusted.front();
+    return fail(ErrorCode::usage, ignored.key + ": " + ignored.what, ignored.hint);
 }
 
 Result<config::Members> membership_version(config::Config config, std::optional<Transition> transition) {

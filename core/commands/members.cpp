@@ -385,6 +385,12 @@ class MembersCommand {
             co_return Result<void>{};
         }
 
+        if (std::holds_alternative<Change::TestCommit>(instruction)) {
+            const auto waits = co_await does_commit_wait(primary);
+            if (!waits) co_return fail(waits.error());
+            if (*waits) change_->commit_waited();
+        }
+
         co_await server::pause_for(probe_interval);
         if (std::holds_alternative<Change::ReadWitnessLogins>(instruction)) {
             auto nodes = co_await read_logins();

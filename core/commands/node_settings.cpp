@@ -144,12 +144,35 @@ asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& cha
                        operation + "ALTER SYSTEM cannot override " + *other_file + " with an empty list",
                        "remove that line, then repeat the command");
 
+    affects_start_ =
+        affects_start_ || running || change.name.starts_with("ssl") || change.name == "dynamic_library_path";
     auto& original = originals_[change.name];
     original.restore_file = reset_statement(change.name);
     // An invalid list is not restored: the server could not use it.
     if (in_auto_conf) original.restore_file = set_statement(before).value_or(original.restore_file);
     if (running) original.restore_running = set_statement({change.name, *running}).value_or("");
     co_return Result<void>{};
+}
+
+asio::awaitable<Result<std::string>> NodeSettings::test_start(const std::vector<Parameter>& changes) {
+    if (auto ready = co_await admin_.authenticate(); !ready) co_return fail(ready.error());
+
+    agent::Fields request{"test_start"};
+    for (const auto& change : changes)
+        request.push_back(change.resets ? change.name : change.name + "=" + change.value);
+    const auto reply = co_await admin_.call(std::move(request));
+    if (!reply) co_return fail(reply.error());
+    co_return reply->empty() ? std::string{} : reply->front();
+}
+
+asio::awaitable<Result<std::string>> NodeSettings::value_after_reset(std::string name) {
+    auto sql = fmt::format(R"(SELECT coalesce((SELECT setting FROM pg_catalog.pg_file_settings WHERE lower(name) = {0}
+    AND sourcefile NOT LIKE '%postgresql.auto.conf' ORDER BY seqno DESC LIMIT 1), boot_val)
+  FROM pg_catalog.pg_settings WHERE lower(name) = {0})",
+                           postgres::Session::quote_literal(name));
+    const auto found = co_await server_.get("read the settings of", std::move(sql));
+    if (!found) co_return fail(found.error());
+    co_return found->single().value_or("");
 }
 
 asio::awaitable<Result<void>> NodeSettings::apply(const Parameter& change) {

@@ -54,7 +54,8 @@ std::optional<std::string> unquote_element(std::string element, bool is_identifi
 }
 
 Result<std::string> sql_value(const Parameter& parameter) {
-    const auto& [name, value] = parameter;
+    const auto& name = parameter.name;
+    const auto& value = parameter.value;
     const bool is_list = lists_libraries(name) || lists_identifiers(name);
     if (!is_list || value.empty()) return postgres::Session::quote_literal(value);
 
@@ -67,6 +68,14 @@ Result<std::string> sql_value(const Parameter& parameter) {
         arguments += (arguments.empty() ? "" : ", ") + postgres::Session::quote_literal(*element);
     }
     return arguments;
+}
+
+// Only if the whole value is one quoted string: 'a' 'b' may be a shell command.
+std::string without_quotes(const std::string& value) {
+    if (value.size() < 2 || !value.starts_with('\'') || !value.ends_with('\'')) return value;
+    const auto inner = value.substr(1, value.size() - 2);
+    if (boost::replace_all_copy(inner, "''", "").find('\'') != std::string::npos) return value;
+    return boost::replace_all_copy(inner, "''", "'");
 }
 
 }  // namespace
@@ -84,9 +93,22 @@ Result<Parameter> parse_parameter(const std::string& argument) {
             ErrorCode::usage,
             fmt::format("cannot set {} on all nodes: it is specific to each node, or maintained by pgcm", name));
 
-    Parameter parameter{name, argument.substr(equals + 1)};
+    Parameter parameter{name, without_quotes(argument.substr(equals + 1))};
     if (const auto statement = set_statement(parameter); !statement) return fail(statement.error());
     return parameter;
+}
+
+Result<Parameter> parse_reset(const std::string& name) {
+    if (name.find('=') != std::string::npos)
+        return fail(ErrorCode::usage, fmt::format("invalid argument \"{}\": --reset takes no value", name),
+                    "for example: pgcm settings --reset work_mem");
+    return parse_parameter(name + "=").map([](const Parameter& parsed) { return Parameter{parsed.name, "", true}; });
+}
+
+bool weakens_durability(const Parameter& parameter) {
+    const auto value = boost::to_lower_copy(parameter.value, std::locale::classic());
+    return is_among(parameter.name, {"synchronous_commit", "fsync"}) && !parameter.resets &&
+           !is_among(value, {"on", "true", "yes", "1", "remote_apply"});
 }
 
 bool is_node_specific(std::string_view name) {
@@ -109,11 +131,11 @@ bool limits_replay(std::string_view name) {
 }
 
 bool is_empty_library_list(const Parameter& parameter) {
-    return lists_libraries(parameter.name) && boost::trim_copy(parameter.value).empty();
+    return !parameter.resets && lists_libraries(parameter.name) && boost::trim_copy(parameter.value).empty();
 }
 
 Result<std::string> set_statement(const Parameter& parameter) {
-    if (is_empty_library_list(parameter)) return reset_statement(parameter.name);
+    if (parameter.resets || is_empty_library_list(parameter)) return reset_statement(parameter.name);
     const auto value = sql_value(parameter);
     if (!value) return fail(value.error());
     return fmt::format("ALTER SYSTEM SET \"{}\" = {}", parameter.name, *value);

@@ -36,6 +36,9 @@ Result<void> check_not_in_file(const config::Config& config, const NodeName& nam
 
 std::vector<PoolerStatus> pooler_statuses(const config::Config& config) {
     BlockingCluster cluster{config};
+    if (!config.poolers.empty()) cluster.probe();
+    const auto primary = cluster.primary();
+
     std::vector<PoolerStatus> statuses;
     for (const auto& pooler : config.poolers) {
         auto& status = statuses.emplace_back(PoolerStatus{pooler});
@@ -46,7 +49,11 @@ std::vector<PoolerStatus> pooler_statuses(const config::Config& config) {
             status.pool_mode = cluster.run(console.setting("pool_mode")).value_or("");
             return agent::check_pooler_files(state, pooler, config);
         });
-        if (!usable) status.problem = usable.error();
+        if (!usable)
+            status.problem = usable.error();
+        else if (primary && status.route != primary->str())
+            status.problem = Error{ErrorCode::failed, "it does not point at the primary " + primary->str(),
+                                   "check that the primary's agent or timer runs"};
     }
     return statuses;
 }

@@ -4,12 +4,14 @@
 
 #include <list>
 
+#include "agent/admin/superuser.hpp"
 #include "agent/admission.hpp"
 #include "agent/hooks.hpp"
 #include "agent/journal_writer.hpp"
 #include "agent/local_node.hpp"
 #include "agent/recovery.hpp"
 #include "agent/state_store.hpp"
+#include "commands/admin_client.hpp"
 #include "commands/agent_suspension.hpp"
 #include "commands/cluster_wait.hpp"
 #include "commands/recovery_plan.hpp"
@@ -203,7 +205,17 @@ class RecoverCommand {
 
         std::string sql = "SET TRANSACTION READ WRITE; SET synchronous_commit = local;";
         for (const auto& lost : next_.summary.plan.lost) sql += admit_lost_host_sql(config_, lost);
-        co_return co_await database.order("store the addresses of the lost hosts on", std::move(sql));
+        const auto may_write =
+            co_await database.get("query", "SELECT pg_catalog.has_table_privilege('pgcm.client_addresses', 'INSERT')");
+        if (!may_write) co_return fail(may_write.error());
+        if (may_write->single() == "t")
+            co_return co_await database.order("store the addresses of the lost hosts on", std::move(sql));
+
+        postgres::Resolver resolver;
+        agent::LocalSuperuser superuser{co_await asio::this_coro::executor, config_, resolver};
+        const auto stored = co_await superuser.query(std::move(sql));
+        if (!stored) co_return failed_to("store the addresses of the lost hosts", stored.error());
+        co_return Result<void>{};
     }
 
     Task drop_slots() {

@@ -27,10 +27,13 @@ struct NodeChanges {
     bool was_rolled = false;  // of the first part of a round: its rolling restart has begun
 };
 
-Result<std::vector<Parameter>> parse_changes(const std::vector<std::string>& arguments) {
+Result<std::vector<Parameter>> parse_changes(const SettingsRequest& request) {
+    std::vector<Result<Parameter>> parsed;
+    std::ranges::transform(request.changes, std::back_inserter(parsed), parse_parameter);
+    std::ranges::transform(request.resets, std::back_inserter(parsed), parse_reset);
+
     std::vector<Parameter> changes;
-    for (const auto& argument : arguments) {
-        auto change = parse_parameter(argument);
+    for (auto& change : parsed) {
         if (!change) return fail(change.error());
         if (std::ranges::count(changes, change->name, &Parameter::name) > 0)
             return fail(ErrorCode::usage, change->name + " is specified more than once");
@@ -45,7 +48,7 @@ class SettingsCommand {
         : config_(config), request_(request), io_(io), observer_(io.get_executor(), config, clock_), signals_(io) {}
 
     asio::awaitable<Result<Settings>> run() {
-        const auto changes = parse_changes(request_.changes);
+        auto changes = parse_changes(request_);
         if (!changes) co_return fail(changes.error());
 
         result_.report = {"settings", request_.dry_run, {}};
@@ -55,9 +58,12 @@ class SettingsCommand {
         if (changes->empty()) co_return result_;
 
         if (auto possible = choose_restart_method(); !possible) co_return fail(possible.error());
+        warn_of_data_loss(*changes);
         if (request_.agree && !request_.dry_run)
             if (auto agreed = request_.agree(plan()); !agreed) co_return fail(agreed.error());
         if (auto ready = co_await prepare(*changes); !ready) co_return fail(ready.error());
+        if (auto starts = co_await test_starts(*changes); !starts) co_return fail(starts.error());
+        if (auto found = co_await find_reset_limits(*changes); !found) co_return fail(found.error());
 
         auto sequence = in_order(*changes);
         if (auto done = co_await apply_all(sequence); !done) co_return fail(done.error());
@@ -76,7 +82,7 @@ class SettingsCommand {
         for (const auto* node : view.servers())
             if (accepts_as(Role::standby, *node)) result_.nodes.push_back(node->node);
         if (const auto error = failed_login(view); error && result_.nodes.empty()) return fail(*error);
-        if (request_.changes.empty()) return {};
+        if (changes.empty()) return {};
 
         if (serving.size() > 1) return many_primaries();
         if (serving.empty()) return no_primary(view);
@@ -130,6 +136,59 @@ class SettingsCommand {
         co_return ready;
     }
 
+    void report(Step step) {
+        result_.report.steps.push_back(std::move(step));
+        if (request_.progress) request_.progress(result_.report.steps.back());
+    }
+
+    void warn_of_data_loss(const std::vector<Parameter>& changes) {
+        for (const auto& change : changes)
+            if (weakens_durability(change))
+                report(step_of("durability", "keep acknowledged commits safe", StepState::skipped,
+                               fmt::format("with {} = {}, a failover or a crash can lose acknowledged commits",
+                                           change.name, change.value)));
+    }
+
+    // A reload accepts some values with which the next start fails. Changes nothing.
+    asio::awaitable<Result<void>> test_starts(const std::vector<Parameter>& changes) {
+        if (!at(result_.nodes.front()).affects_start()) co_return Result<void>{};
+
+        const auto view = observer_.view();
+        const auto key = agent::read_admin_key(config_.state_dir);
+        const auto can_ask = [&](const NodeName& node) {
+            return key && has_session(*view.find(node), agent_session(node));
+        };
+        for (const auto& node : result_.nodes)
+            if (can_ask(node)) (void)co_await at(node).admin().open();
+
+        for (const auto& node : result_.nodes) {
+            Result<std::string> error = fail(key ? "its agent is not running" : "this host has no admin key");
+            if (can_ask(node)) error = co_await at(node).test_start(changes);
+            if (error && !error->empty())
+                co_return fail(
+                    ErrorCode::usage,
+                    fmt::format("the server of {} would not start with the new settings: {}; nothing was changed",
+                                node.str(), *error),
+                    "correct the value, or install the missing file on every node");
+
+            const auto tested = request_.dry_run ? StepState::planned : StepState::done;
+            report(step_of("test_start", "test that the server of " + node.str() + " would start",
+                           error ? tested : StepState::skipped, error ? "" : error.error().what));
+        }
+        co_return Result<void>{};
+    }
+
+    // The order of the nodes depends on whether a replay limit falls.
+    asio::awaitable<Result<void>> find_reset_limits(std::vector<Parameter>& changes) {
+        for (auto& change : changes) {
+            if (!change.resets || !limits_replay(change.name)) continue;
+            const auto value = co_await at(result_.nodes.front()).value_after_reset(change.name);
+            if (!value) co_return fail(value.error());
+            change.value = *value;
+        }
+        co_return Result<void>{};
+    }
+
     asio::awaitable<Result<void>> store() {
         co_await observer_.look(false);  // a rolling restart has moved the primary
         const auto view = observer_.view();
@@ -173,9 +232,13 @@ class SettingsCommand {
     std::string plan() const {
         std::string text = "These settings will be changed on all nodes:";
         for (const auto& change : request_.changes) text += " " + change;
-        text += deferral_text();
-        if (rolls_) return text + ". If needed, a rolling restart follows, which ends with a switchover.";
-        return text + (request_.restarts ? ". Servers will be restarted if needed, including the primary." : ".");
+        for (const auto& name : request_.resets) text += " " + name + " (reset)";
+        text += deferral_text() + ".";
+        if (request_.restarts)
+            text += rolls_ ? " If needed, a rolling restart follows, which ends with a switchover."
+                           : " Servers will be restarted if needed, including the primary.";
+        for (const auto& warning : result_.report.steps) text += "\nWarning: " + warning.detail;
+        return text;
     }
 
     bool lowers_replay_limit(const Parameter& change) const {
@@ -248,9 +311,9 @@ class SettingsCommand {
 
     asio::awaitable<Result<void>> apply(NodeChanges& part) {
         for (const auto& change : part.changes) {
-            auto done =
-                co_await step("set", fmt::format("set {} = {} on {}", change.name, change.value, part.node.str()),
-                              [&] { return at(part.node).apply(change); });
+            auto what = change.resets ? fmt::format("reset {} on {}", change.name, part.node.str())
+                                      : fmt::format("set {} = {} on {}", change.name, change.value, part.node.str());
+            auto done = co_await step("set", std::move(what), [&] { return at(part.node).apply(change); });
             if (!done) co_return done;
         }
         if (!request_.restarts || (rolls_ && !part.is_canary)) co_return Result<void>{};

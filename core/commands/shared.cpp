@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "failover/membership/recovery.hpp"
+#include "failover/alerts.hpp"
 #include "model/login.hpp"
 #include "os/host.hpp"
 #include "output/words.hpp"
@@ -37,7 +37,7 @@ tl::unexpected<Error> many_primaries() {
 
 tl::unexpected<Error> no_primary(const View& view, std::string hint) {
     if (auto error = failed_login(view)) return fail(std::move(*error));
-    if (!failover::reaches_majority(view)) {
+    if (!failover::majority_responds(view)) {
         if (const auto* local = view.local_node(); local != nullptr && local->reach == Reach::accepting)
             hint += "; if the hosts have new addresses, run `pgcm alter --addresses NODE=HOST...` on each";
         hint += "; if the unreachable hosts are lost for good, run `pgcm recover`";

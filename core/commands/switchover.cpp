@@ -93,6 +93,37 @@ class SwitchoverCommand {
         }
     }
 
+    // No other target would help against these.
+    bool concerns_cluster(const Reason& reason) const { return !reason.node || reason.node == from_; }
+
+    // The deciding cause is the message, and the hint has the others.
+    tl::unexpected<Error> refusal(const std::string& what, Reasons reasons) const {
+        std::ranges::stable_partition(reasons, [this](const Reason& reason) { return concerns_cluster(reason); });
+        const Reasons others{reasons.begin() + 1, reasons.end()};
+        return fail(ErrorCode::refused, what + ": " + told(reasons.front()),
+                    "resolve this first; see `pgcm status`" + (others.empty() ? "" : ". Also: " + told(others)));
+    }
+
+    // What concerns the cluster, and the first obstacle of each standby. One that accepts connections is nearer to
+    // taking over.
+    tl::unexpected<Error> no_target(const State& state) const {
+        const auto what = "no standby can take over from " + from_.str();
+        Reasons reasons;
+        for (const auto& node : answer_.view.nodes) {
+            if (node.node == from_) continue;
+            for (const auto& reason : failover::against_switchover(answer_.view, state, config_.policy, node.node)) {
+                const auto is_known = [&](const Reason& known) {
+                    return known.node == reason.node && (known.rule == reason.rule || !concerns_cluster(reason));
+                };
+                if (std::ranges::none_of(reasons, is_known)) reasons.push_back(reason);
+            }
+        }
+        if (reasons.empty()) return fail(ErrorCode::refused, what + ": there is none", "add one with `pgcm join`");
+
+        std::ranges::stable_partition(reasons, [](const Reason& reason) { return reason.rule != Rule::not_accepting; });
+        return refusal(what, std::move(reasons));
+    }
+
     Result<void> choose() {
         const auto& view = answer_.view;
         const auto serving = primaries(view, cluster_system(view));
@@ -101,22 +132,13 @@ class SwitchoverCommand {
         from_ = serving.front()->node;
         const auto state = config_.local ? agent::load_state(config_.state_dir, boot_id()).state : State{};
         auto to = options_.to ? options_.to : failover::switchover_target(view, state, config_.policy);
-        if (!to) {
-            std::string why;
-            for (const auto& node : view.nodes) {
-                const auto against = failover::against_switchover(view, state, config_.policy, node.node);
-                if (!against.empty() && node.node != from_)
-                    why += fmt::format("{}{}: {}", why.empty() ? "" : "; ", node.node.str(), told(against));
-            }
-            return fail(ErrorCode::refused, fmt::format("no standby can take over from {}: {}", from_.str(), why),
-                        "resolve this first; see `pgcm status`");
-        }
+        if (!to) return no_target(state);
         to_ = *to;
         answer_.action = "switchover to " + to_.str();
         const auto against = failover::against_switchover(view, state, config_.policy, to_);
-        if (!against.empty())
-            return fail(ErrorCode::refused, answer_.action + ": " + told(against),
-                        to_ == from_ ? "name a standby with --to NODE" : "resolve this first; see `pgcm status`");
+        if (to_ == from_)
+            return fail(ErrorCode::refused, answer_.action + ": " + told(against), "name a standby with --to NODE");
+        if (!against.empty()) return refusal(answer_.action, against);
         const auto now = std::chrono::floor<milliseconds>(clock_.wall());
         request_ = {agent::promotion_id(), from_, to_, *serving.front()->timeline, user_and_host(), now,
                     now + options_.lasts,  {}};

@@ -105,6 +105,7 @@ struct Override {
 struct Sources {
     std::map<std::string, Source> given;  // "sync.mode", "node[1].priority"; all other keys have their default
     std::vector<Override> overridden;
+    std::vector<Override> untrusted;  // parts of the membership that are ignored; also among `overridden`
     // Configurations with the same values are equal, wherever those come from.
     bool operator==(const Sources&) const { return true; }
 };

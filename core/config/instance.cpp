@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "os/files.hpp"
-#include "os/watch_unit.hpp"
 
 namespace pgcm::config {
 namespace {
@@ -53,26 +52,6 @@ std::string instance_of(const Config& config) {
     const auto prefix = instance_state_dir("");
     const auto name = config.state_dir.starts_with(prefix) ? config.state_dir.substr(prefix.size()) : "";
     return check_instance_name(name) ? name : "";
-}
-
-std::string hint_for_instance(const std::string& hint, const std::string& instance,
-                              const std::set<std::string>& commands) {
-    if (instance.empty()) return hint;
-
-    const auto word_end = [&](std::size_t start) { return std::min(hint.find_first_of(" `,;:", start), hint.size()); };
-    std::string adapted;
-    for (std::size_t start = 0; start < hint.size();) {
-        const auto end = word_end(start);
-        const auto word = hint.substr(start, end - start);
-        const auto separator = hint.substr(end, 1);
-        start = end + 1;
-
-        adapted += word == watch_unit("") ? watch_unit(instance) : word;
-        if (word == "pgcm" && separator == " " && commands.contains(hint.substr(start, word_end(start) - start)))
-            adapted += " -I " + instance;
-        adapted += separator;
-    }
-    return adapted;
 }
 
 }  // namespace pgcm::config

@@ -20,8 +20,4 @@ std::string instance_state_dir(const std::string& instance);
 // The instance whose state directory this configuration uses; empty: none.
 std::string instance_of(const Config& config);
 
-// Adapts the commands in a hint, which would otherwise act on the host's default cluster. `commands`: those of pgcm.
-std::string hint_for_instance(const std::string& hint, const std::string& instance,
-                              const std::set<std::string>& commands);
-
 }  // namespace pgcm::config

@@ -4,8 +4,10 @@
 
 #include "config/cluster_keys.hpp"
 #include "config/etcd.hpp"
+#include "config/instance.hpp"
 #include "config/moves.hpp"
 #include "config/sources.hpp"
+#include "config/stored_conninfo.hpp"
 #include "config/transition.hpp"
 #include "config/upgraded_paths.hpp"
 #include "config/validate.hpp"
@@ -19,6 +21,7 @@ void fill_policy(Config& config) {
     auto& policy = config.policy;
     policy.cluster = config.cluster;
     policy.local = config.local;
+    policy.instance = instance_of(config);
     policy.managed = config.server.managed;
     for (const auto& node : config.nodes)
         if (!node.slot.empty() && !config.server.slot.empty())
@@ -80,6 +83,7 @@ Result<Config> load(const std::string& path, const HostIdentity& around, const s
     auto config = parse(file->text, path, around, file->others_may_read, members);
     if (const auto moves = config && members ? read_moves(place.state_dir) : Moves{}; !moves.empty())
         config = parse(file->text, path, around, file->others_may_read, with_verified_moves(*members, *config, moves));
+    if (config && told && !kept_members(place.state_dir, place.cluster)) use_credentials_of(place, *config);
     return std::move(config).and_then(with_upgraded_paths);
 }
 
@@ -99,12 +103,15 @@ Result<Config> parse(std::string_view toml, std::string_view path, const HostIde
     }
     list_keys(reader, config);
     if (members) std::ranges::copy(poolers_of(*members), std::back_inserter(config.poolers));
+    const auto untrusted = members ? restrict_stored_conninfos(config, written) : std::vector<Override>{};
     auto& etcd = config.lease.etcd;
     etcd.votes = members && !etcd.endpoints.empty() ? etcd_votes_of(*members) : intended_etcd_votes(config);
     validate(reader, config, around);
     if (reader.error()) return fail(*reader.error());
     fill_policy(config);
     config.sources = find_sources(config, file, written, members.has_value());
+    config.sources.untrusted = untrusted;
+    std::ranges::copy(untrusted, std::back_inserter(config.sources.overridden));
     if (members) apply_transition(*members, config.policy);
     return config;
 }

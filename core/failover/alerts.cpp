@@ -6,6 +6,7 @@
 
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
 #include "failover/readiness.hpp"
@@ -102,6 +103,7 @@ class Assessment {
         for (auto& alert : assess_readiness(view_, policy_)) alerts_.push_back(std::move(alert));
         if (auto pause = paused(view_, {})) raise(AlertCode::paused, Severity::notice, {}, std::move(pause->facts));
         std::ranges::stable_sort(alerts_, [](const Alert& a, const Alert& b) { return a.severity > b.severity; });
+        for (auto& alert : alerts_) alert.instance = policy_.instance;
         return std::move(alerts_);
     }
 
@@ -120,7 +122,9 @@ class Assessment {
         const bool any = std::ranges::any_of(view_.nodes, [&](const Observation& node) {
             return accepts_as(Role::standby, node) && !other_system(node, system_);
         });
-        if (!any && view_.nodes.size() > 1) raise(AlertCode::no_standby, Severity::warning);
+        // A single server is what `pgcm init` makes. After a recovery it is what is left.
+        const bool is_single = view_.nodes.size() == 1 && !recovered_between(0, policy_.members.term);
+        if (!any) raise(AlertCode::no_standby, is_single ? Severity::notice : Severity::warning);
     }
 
     // Open sessions go on, also those of agents.
@@ -275,7 +279,10 @@ class Assessment {
         const Fact needed{"needed", majority_of(policy_.voters())};
         if (in_reach < majority_of(policy_.voters()))
             raise(AlertCode::lease_no_majority, Severity::critical, {},
-                  {{"within_reach", in_reach}, {"voters", static_cast<std::int64_t>(policy_.voters())}, needed});
+                  {{"within_reach", in_reach},
+                   {"voters", static_cast<std::int64_t>(policy_.voters())},
+                   needed,
+                   {"hosts_respond", majority_responds(view_)}});
         else if (auto blocked = assess_election(view_, policy_))
             alerts_.push_back(std::move(*blocked));
         for (const auto* primary : serving_)
@@ -381,7 +388,17 @@ Alerts assess(const View& view, const Policy& policy, const Thresholds& threshol
 
 bool is_caused_by_reload(AlertCode code) {
     return code == AlertCode::agent_missing || code == AlertCode::configuration_differs ||
-           code == AlertCode::primary_without_lease;
+           code == AlertCode::primary_without_lease || code == AlertCode::agent_cannot_connect;
+}
+
+bool majority_responds(const View& view) {
+    const auto voters = view.voters();
+    const auto responding = std::ranges::count_if(voters, [&](const Observation* voter) {
+        const auto streams_from = [&](const Observation& server) { return is_named(*voter, server); };
+        const bool is_unreachable = voter->reach == Reach::silent || voter->reach == Reach::unresolved;
+        return !is_unreachable || std::ranges::any_of(view.nodes, streams_from);
+    });
+    return responding >= majority_of(voters.size());
 }
 
 Verdict verdict(const View& view, const Alerts& alerts) {

@@ -27,6 +27,9 @@ bool is_left_behind(const Slot& slot, const Observation& node, const View& view,
 // Why the node or witness does not answer.
 Facts facts_of_silence(const Observation& voter);
 
+// The hosts of a majority are alive, even if their servers are down or slow. `pgcm recover` is for hosts that are lost.
+bool majority_responds(const View& view);
+
 // Whether an agent that reloads its configuration or membership causes this alert for a moment.
 bool is_caused_by_reload(AlertCode code);
 

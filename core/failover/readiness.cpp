@@ -1,9 +1,11 @@
 #include "failover/readiness.hpp"
 
 #include <algorithm>
-#include <array>
 
+#include "failover/agent_reports.hpp"
 #include "failover/elect.hpp"
+#include "failover/manual_checks.hpp"
+#include "failover/outlook.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
 #include "failover/sync_names.hpp"
@@ -11,36 +13,57 @@
 namespace pgcm::failover {
 namespace {
 
-constexpr std::array host_alerts{AlertCode::state_unwritable, AlertCode::guard_missing,  AlertCode::disk_full,
-                                 AlertCode::binary_replaced,  AlertCode::wal_unarchived, AlertCode::wal_diverged,
-                                 AlertCode::pooler_failed};
+constexpr milliseconds longest_archive_stall = 60s;
 
-std::string status_item(AlertCode code) {
-    return " alert=" + std::string(name_of(code));
-}
-
-bool agent_is_connected(const Observation& node, const View& view) {
-    return std::ranges::any_of(
-        view.nodes, [&](const Observation& server) { return has_session(server, agent_session(node.node)); });
-}
-
-// A cluster that files configure and that uses no lease may be run by `watch --once` from cron, or only be monitored.
-bool expects_agents(const View& view, const Policy& policy) {
-    return policy.quorum == Quorum::majority || policy.members != Edition{} ||
-           std::ranges::any_of(view.nodes, [&](const Observation& node) { return agent_is_connected(node, view); });
-}
-
-void add_host_alerts(const Observation& node, const View& view, Alerts& alerts) {
-    std::string messages;
-    for (const auto& server : view.nodes)
-        if (const auto message = server.rules.find(agent_session(node.node)); message != server.rules.end())
-            messages += message->second + " ";
-
-    for (const auto code : host_alerts) {
-        const bool measured_here = code == AlertCode::disk_full && node.node == view.local;
-        if (!measured_here && messages.find(status_item(code) + " ") != std::string::npos)
-            alerts.push_back({code, Severity::warning, node.node, {}});
+void add_agent_alerts(const Observation& node, const View& view, const Policy& policy, Alerts& alerts) {
+    for (auto& alert : host_alerts_of(node, view)) {
+        const bool measured_here = alert.code == AlertCode::disk_full && node.node == view.local;
+        if (!measured_here) alerts.push_back(std::move(alert));
     }
+    if (node.hides_agent_status) alerts.push_back({AlertCode::agent_status_hidden, Severity::warning, node.node, {}});
+    if (!node.sessions || !expects_agents(view, policy)) return;
+    if (!has_agent(node, view, policy))
+        return alerts.push_back({AlertCode::agent_missing, Severity::warning, node.node, {}});
+
+    const auto voters = view.voters();
+    const auto missed = std::ranges::find_if(voters, [&](const Observation* voter) {
+        return voter->reach == Reach::accepting && !is_logged_in(node, *voter, view);
+    });
+    if (missed != voters.end())
+        alerts.push_back(
+            {AlertCode::agent_cannot_connect, Severity::warning, node.node, {{"server", (*missed)->node.str()}}});
+}
+
+// Settings of roles and databases replicate, so those of the primary stand for all.
+void add_durability_alert(const Observation& node, const Policy& policy, Alerts& alerts) {
+    const bool is_primary = node.role == Role::primary;
+    const bool commits_should_wait = policy.sync_mode != SyncMode::off && confirming_standbys(policy) > 0;
+    for (const auto& [setting, value, scope] : node.weak_durability) {
+        const bool skips_standbys = scope.empty() && value != "remote_write" && commits_should_wait;
+        const bool matters = setting == "fsync" || skips_standbys || counts_nodes(policy);
+        if (!matters || (!scope.empty() && !is_primary)) continue;
+
+        Facts facts{{"setting", setting}, {"value", value}};
+        if (!scope.empty()) facts.push_back({"scope", scope});
+        const auto severity = is_primary && scope.empty() ? Severity::critical : Severity::warning;
+        return alerts.push_back({AlertCode::commits_not_durable, severity, node.node, std::move(facts)});
+    }
+}
+
+// Not where the operator has chosen to do without a failover, or nothing runs pgcm but a monitor.
+std::optional<Alert> failover_alert(const Observation& primary, const View& view, const Policy& policy) {
+    const bool is_promised = configured_tolerance(policy) > 0 && policy.mode == FailoverMode::automatic &&
+                             !paused(view, {}) && expects_agents(view, policy);
+    if (!is_promised) return std::nullopt;
+
+    auto outlook = outlook_without(primary.node, view, policy);
+    if (outlook.primary) return std::nullopt;
+
+    const auto& cause = outlook.reasons.front();
+    Facts facts{{"rule", std::string{name_of(cause.rule)}}};
+    if (cause.node) facts.push_back({"about", cause.node->str()});
+    facts.insert(facts.end(), cause.facts.begin(), cause.facts.end());
+    return Alert{AlertCode::failover_impossible, Severity::warning, primary.node, std::move(facts)};
 }
 
 // The first rule that admits a client on the primary only, or rejects it on the standby only.
@@ -73,17 +96,20 @@ Alert planned_operation_alert(const PlannedSummary& planned) {
 Alerts assess_readiness(const View& view, const Policy& policy) {
     Alerts alerts;
     for (const auto* node : view.servers()) {
-        add_host_alerts(*node, view, alerts);
-        if (node->hides_agent_status)
-            alerts.push_back({AlertCode::agent_status_hidden, Severity::warning, node->node, {}});
-        if (node->sessions && !agent_is_connected(*node, view) && expects_agents(view, policy))
-            alerts.push_back({AlertCode::agent_missing, Severity::warning, node->node, {}});
+        add_agent_alerts(*node, view, policy, alerts);
+        if (policy.find_copy(node->node) == nullptr) add_durability_alert(*node, policy, alerts);
+        if (node->archive_stall >= longest_archive_stall)
+            alerts.push_back({AlertCode::archive_failing,
+                              Severity::warning,
+                              node->node,
+                              {{"since_ms", node->archive_stall->count()}}});
         if (const auto* member = policy.find(node->node); member != nullptr && !member->maintenance.empty())
             alerts.push_back({AlertCode::maintenance, Severity::notice, node->node, {{"why", member->maintenance}}});
     }
 
     const auto serving = primaries(view, cluster_system(view));
     if (serving.size() != 1) return alerts;
+    if (auto alert = failover_alert(*serving.front(), view, policy)) alerts.push_back(std::move(*alert));
     if (const auto& planned = serving.front()->planned) alerts.push_back(planned_operation_alert(*planned));
     for (const auto& member : policy.nodes) {
         const auto* node = view.find(member.name);
@@ -111,19 +137,6 @@ std::optional<Alert> assess_election(const View& view, const Policy& policy) {
     const auto needed = counts_nodes(policy) ? nodes_needed(view, {}, policy) : 1;
     if (best == nullptr || able >= needed) return std::nullopt;
     return Alert{AlertCode::election_blocked, Severity::critical, best->node, {{"able", able}, {"needed", needed}}};
-}
-
-std::string with_host_alerts(std::string message, const Alerts& alerts) {
-    for (const auto code : host_alerts) {
-        if (std::ranges::count(alerts, code, &Alert::code) == 0) continue;
-        if (word_in(message).empty()) message += " |";
-        message += status_item(code);
-    }
-    return message;
-}
-
-bool is_host_alert(AlertCode code) {
-    return std::ranges::count(host_alerts, code) > 0;
 }
 
 }  // namespace pgcm::failover

@@ -75,6 +75,7 @@ Gaps gaps_of(const Published& snapshot, BootTime now) {
         fresh ? escape_html(verdict)
               : fmt::format("Last seen {} ago: the agent has stopped probing; this data may be stale.", age);
     gaps["seen"] = "seen " + age + " ago";
+    if (snapshot.guarantee()) gaps["guarantee"] = escape_html(snapshot.guarantee()->text);
     gaps["freshness"] = fresh ? "fresh" : "old";
     if (seen.alerts.empty()) gaps["no-alerts"] = " hidden";
     for (const auto& alert : seen.alerts)

@@ -44,8 +44,13 @@ const std::string& Published::view_json() const {
 }
 const std::string& Published::status_json() const {
     return once(status_json_, [&] {
-        return output::status_json(seen_.view, seen_.alerts, seen_.verdict, view_json(), Layout::line);
+        const auto status = output::status_json(seen_.view, seen_.alerts, seen_.verdict, view_json(), Layout::line);
+        return guarantee() ? output::with_guarantee(status, *guarantee(), Layout::line) : status;
     });
+}
+const std::optional<output::Guarantee>& Published::guarantee() const {
+    if (seen_.policy && !guarantee_) guarantee_ = output::guarantee_of(*seen_.policy, seen_.view);
+    return guarantee_;
 }
 const std::string& Published::decision_json() const {
     return once(decision_json_, [&] { return output::decision_json(seen_.decision, seen_.view.at, Layout::line); });

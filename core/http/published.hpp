@@ -7,6 +7,7 @@
 #include "model/alert.hpp"
 #include "model/decision.hpp"
 #include "model/figures.hpp"
+#include "output/guarantee.hpp"
 #include "output/summary.hpp"
 
 namespace pgcm::http {
@@ -24,6 +25,7 @@ struct TurnSnapshot {
     bool reads = true;                           // load balancers may send readers to the local node
     std::optional<std::string> operation;        // that runs on the local node
     Histogram turns;
+    std::shared_ptr<const Policy> policy;  // null: no guarantee is stated
 
     BootTime turned_at;         // when the loop saw all this
     milliseconds valid_for{0};  // how long it may be told as the truth: 2 * scan_period + probe_timeout
@@ -47,11 +49,13 @@ class Published {
     const std::string& decision_json() const;
     const std::string& alerts_json() const;
     const std::vector<output::StatusRow>& rows() const;
+    const std::optional<output::Guarantee>& guarantee() const;
 
   private:
     const TurnSnapshot seen_;
     mutable std::optional<std::string> view_json_, status_json_, decision_json_, alerts_json_;
     mutable std::optional<std::vector<output::StatusRow>> rows_;
+    mutable std::optional<output::Guarantee> guarantee_;
 };
 
 // What may be told as true of the local node at a moment. Every "yes" needs a loop that turned lately.

@@ -87,15 +87,17 @@ void Recent::sample(const Published& snapshot) {
 void Recent::watch_primary(const Published& snapshot, std::vector<Event>& out) {
     const auto& seen = snapshot.seen();
     const auto serving = output::primaries_of(seen.view);
+    requests_.observe(seen.view);
     if (serving.size() != 1) {
         if (!lost_at_) lost_at_ = seen.turned_at;
     } else {
         const auto& now = serving.front()->node;
         const nanoseconds outage = lost_at_ ? seen.turned_at - *lost_at_ : nanoseconds{0};
         if (primary_ && *primary_ != now) {
-            ++failovers_;
-            last_outage_ = outage;
-            note(out, snapshot, "primary", Severity::warning,
+            const bool is_switchover = requests_.take(*primary_, now);
+            ++(is_switchover ? switchovers_ : failovers_);
+            if (!is_switchover) last_outage_ = outage;
+            note(out, snapshot, "primary", is_switchover ? Severity::notice : Severity::warning,
                  fmt::format("{} is the primary now, after {}; there was none for {}", now.str(), primary_->str(),
                              output::duration(outage)));
         } else if (!primary_) {

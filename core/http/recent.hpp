@@ -1,6 +1,7 @@
 #pragma once
 // What happened lately, as /recent and /events tell it: kept by the server's thread, bounded, gone with the process.
 #include "http/published.hpp"
+#include "model/switchover_memory.hpp"
 
 namespace pgcm::http {
 
@@ -27,6 +28,7 @@ class Recent {
     std::string json() const;
 
     std::uint64_t failovers() const { return failovers_; }
+    std::uint64_t switchovers() const { return switchovers_; }
     std::optional<nanoseconds> last_outage() const { return last_outage_; }
 
   private:
@@ -54,7 +56,8 @@ class Recent {
     std::optional<Verdict> verdict_;
     std::vector<Standing> standing_;  // alerts
     std::string decided_;
-    std::uint64_t failovers_ = 0;
+    SwitchoverMemory requests_;
+    std::uint64_t failovers_ = 0, switchovers_ = 0;
     std::optional<nanoseconds> last_outage_;
 };
 

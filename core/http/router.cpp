@@ -104,9 +104,13 @@ Response metrics(const Asked& asked) {
     figures.operation = seen.operation;
     if (asked.known.recent != nullptr) {
         figures.failovers = asked.known.recent->failovers();
+        figures.switchovers = asked.known.recent->switchovers();
         figures.last_outage = asked.known.recent->last_outage();
     }
-    return {200, metrics_type, output::metrics(seen.view, seen.alerts, seen.verdict, figures), {}};
+    return {200,
+            metrics_type,
+            output::metrics(seen.view, seen.alerts, seen.verdict, figures, asked.snapshot()->guarantee()),
+            {}};
 }
 
 struct Route {

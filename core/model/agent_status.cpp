@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 
 #include "model/promise.hpp"
 
@@ -16,6 +17,35 @@ std::string resumed_value(WallTime since) {
 }
 
 }  // namespace
+
+std::string encode_status_text(std::string_view text, std::size_t most) {
+    constexpr std::string_view reserved = "%+*|\\";
+    std::string value;
+    for (const char c : text) {
+        const bool is_plain = c >= ' ' && c <= '~' && reserved.find(c) == std::string_view::npos;
+        const auto piece =
+            is_plain ? std::string(1, c == ' ' ? '+' : c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+        if (value.size() + piece.size() > most) break;
+        value += piece;
+    }
+    return value;
+}
+
+std::string decode_status_text(std::string_view value) {
+    std::string text;
+    while (!value.empty()) {
+        unsigned char byte = 0;
+        const auto digits = value.substr(1, 2);
+        const bool is_escape = value.front() == '%' && digits.size() == 2 &&
+                               std::from_chars(digits.data(), digits.data() + 2, byte, 16).ptr == digits.data() + 2;
+        if (is_escape)
+            text += static_cast<char>(byte);
+        else
+            text += value.front() == '+' ? ' ' : value.front();
+        value.remove_prefix(is_escape ? 3 : 1);
+    }
+    return text;
+}
 
 std::string with_status_value(std::string message, std::string_view key, std::string_view value) {
     if (value.empty()) return message;

@@ -8,6 +8,13 @@
 
 namespace pgcm {
 
+// In a data directory; see TimerRun. Backups and pg_rewind skip this folder.
+inline constexpr std::string_view timer_run_file = "pg_stat_tmp/pgcm_timer";
+
+// Any text as a value of at most `most` bytes, cut if needed; and its inverse.
+std::string encode_status_text(std::string_view text, std::size_t most);
+std::string decode_status_text(std::string_view value);
+
 // An empty value adds nothing. A value has no space, and neither "*/" nor "|".
 std::string with_status_value(std::string message, std::string_view key, std::string_view value);
 // Empty: the message has no such item.

@@ -56,6 +56,17 @@ enum class AlertCode {
     operation_planned,
     pooler_failed,
     election_blocked,
+    failover_impossible,
+    commits_not_durable,
+    archive_failing,
+    agent_cannot_connect,
+    replication_refused,
+    server_exited,
+    start_would_fail,
+    check_failed,
+    certificate_expires,
+    configuration_rejected,
+    upgrade_unfinished,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.
@@ -66,6 +77,7 @@ struct Alert {
     Severity severity;
     std::optional<NodeName> node;
     Facts facts;
+    std::string instance{};  // Policy::instance, for the commands in its hint
     bool operator==(const Alert&) const = default;
 };
 using Alerts = std::vector<Alert>;

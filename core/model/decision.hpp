@@ -135,6 +135,7 @@ enum class Rule {
     sync_degrade_wait,
     sync_strict_holds,
     sync_count_not_known,
+    commits_would_wait,
     // logical replication
     slots_not_synced,
     standby_slots_change,

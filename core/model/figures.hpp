@@ -30,7 +30,8 @@ struct Figures {
     std::optional<milliseconds> age;         // of the last turn; empty: there was none
     std::optional<nanoseconds> lease_left;   // empty: no lease, or none is used
     Histogram turns;                         // how long each took
-    std::uint64_t failovers = 0;             // changes of the primary that were seen
+    std::uint64_t failovers = 0;             // unplanned changes of the primary that were seen
+    std::uint64_t switchovers = 0;           // planned ones
     std::optional<nanoseconds> last_outage;  // of the last one: from the loss of one to the sight of the next
     std::optional<std::string> operation;    // that runs on this node
     std::optional<std::uint64_t> done_bytes, total_bytes;  // of its copy

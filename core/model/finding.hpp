@@ -81,6 +81,9 @@ enum class FindingCode {
     track_activities_off,
     query_size_low,
     wait_events_off,
+    // the next start
+    start_would_fail,
+    certificate_expires,
 };
 
 // What was found on a server, as facts; preflight/check_messages makes a Finding of it.

@@ -46,6 +46,7 @@ struct Incident {
     std::string action;                     // by which action
     std::optional<WallTime> done;           // the server is out of recovery, or started
     std::optional<WallTime> over;           // a primary accepts
+    bool is_switchover = false;
 };
 
 struct History {

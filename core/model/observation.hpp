@@ -90,6 +90,23 @@ struct Missing {
     bool operator==(const Missing&) const = default;
 };
 
+// A value of synchronous_commit or fsync with which an acknowledged commit may be on no standby's disk.
+struct WeakDurability {
+    std::string setting;
+    std::string value;
+    std::string scope;  // "role app", "database shop", "role app in database shop"; empty: the whole server
+    bool operator==(const WeakDurability&) const = default;
+};
+
+// What the last `pgcm watch --once` has left in the node's data directory.
+struct TimerRun {
+    milliseconds age{0};
+    std::string status;  // the agent's status message
+    bool operator==(const TimerRun&) const = default;
+};
+
+inline constexpr int default_status_capacity = 1024;
+
 struct Observation {
     NodeName node;
     std::string host;  // where it was looked for: host name, address or socket directory
@@ -159,6 +176,11 @@ struct Observation {
     // As of this probe, unlike the inventory's, and without retained_bytes. Active means that a walsender uses it.
     std::vector<Slot> slots;
     int max_replication_slots = 0;
+    std::vector<WeakDurability> weak_durability;
+    std::optional<milliseconds> archive_stall;      // for how long WAL has waited without any being archived
+    std::optional<TimerRun> timer_run;              // only without a lease, and while no agent is connected
+    int status_capacity = default_status_capacity;  // track_activity_query_size
+    milliseconds round_trip{0};                     // from this host
 
     bool operator==(const Observation&) const = default;
 };

@@ -32,6 +32,7 @@ struct NodePolicy {
 struct Policy {
     std::string cluster;
     std::optional<NodeName> local;
+    std::string instance;           // of several clusters on this host; empty: the default one
     std::vector<NodePolicy> nodes;  // the configuration's order, without the copies
     // Standbys that never lead, and that no commit waits for. To the rules of failover they do not exist, but for their
     // votes: there such a server is like a witness.

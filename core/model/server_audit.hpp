@@ -85,6 +85,8 @@ struct HostAudit {
     std::optional<std::uint64_t> free_bytes;    // beside the data directory
     std::string clone_obstacle;                 // why no clone can be made beside it
     std::string works_in{};                     // the local server's own data directory, where it is another one
+    std::string start_error{};                  // why the local server would not start again
+    std::map<std::string, milliseconds> certificates{};  // for how long each is valid, by its file
     bool operator==(const HostAudit&) const = default;
 };
 

@@ -27,7 +27,7 @@ constexpr std::string_view settings_of_nodes =
     " 'max_worker_processes', 'max_prepared_transactions', 'max_locks_per_transaction', 'data_directory',"
     " 'recovery_target', 'recovery_target_lsn', 'recovery_target_name', 'recovery_target_time', 'recovery_target_xid',"
     " 'recovery_target_action', 'promote_trigger_file', 'wal_receiver_status_interval',"
-    " 'idle_replication_slot_timeout'";
+    " 'idle_replication_slot_timeout', 'ssl', 'ssl_cert_file'";
 
 // pg_settings shows only the values of this session. Of several entries for a setting, the last one counts.
 constexpr std::string_view file_entries_sql =
@@ -99,29 +99,6 @@ Result<FileEntries> read_file_entries(std::string_view text) try {
 using postgres::Conninfo;
 using postgres::Session;
 
-asio::awaitable<ReplicationTest> try_replication(Conninfo conninfo, postgres::Resolver& resolver,
-                                                 milliseconds timeout) {
-    ReplicationTest replication_test;
-    replication_test.user = conninfo.get("user").value_or("");
-    conninfo.set("replication", "true").set("application_name", "pgcm/check");
-    Session session(co_await asio::this_coro::executor, resolver);
-    const auto opened = co_await session.connect(std::move(conninfo), timeout);
-    if (!opened) {
-        replication_test.reach = opened.error().reach;
-        replication_test.sqlstate = opened.error().sqlstate;
-        replication_test.message = opened.error().message;
-        co_return replication_test;
-    }
-    const auto identified = co_await session.query("IDENTIFY_SYSTEM", timeout);
-    replication_test.reach = Reach::accepting;
-    if (!identified) {
-        replication_test.reach =
-            identified.error().reach == Reach::accepting ? Reach::rejecting : identified.error().reach;
-        replication_test.message = identified.error().message;
-    }
-    co_return replication_test;
-}
-
 // What not every role may read: then it is empty, as where it fails.
 asio::awaitable<std::optional<std::string>> ask_files(Session& session, std::string sql, milliseconds timeout,
                                                       ServerAudit& seen) {
@@ -158,6 +135,31 @@ asio::awaitable<void> ask(Session& session, ServerAudit& seen, milliseconds time
     if (entries) keep(read_file_entries(*entries), seen.file_entries, seen.trouble);
 }
 
+}  // namespace
+
+asio::awaitable<ReplicationTest> try_replication(Conninfo conninfo, postgres::Resolver& resolver,
+                                                 milliseconds timeout) {
+    ReplicationTest replication_test;
+    replication_test.user = conninfo.get("user").value_or("");
+    conninfo.set("replication", "true").set("application_name", "pgcm/check");
+    Session session(co_await asio::this_coro::executor, resolver);
+    const auto opened = co_await session.connect(std::move(conninfo), timeout);
+    if (!opened) {
+        replication_test.reach = opened.error().reach;
+        replication_test.sqlstate = opened.error().sqlstate;
+        replication_test.message = opened.error().message;
+        co_return replication_test;
+    }
+    const auto identified = co_await session.query("IDENTIFY_SYSTEM", timeout);
+    replication_test.reach = Reach::accepting;
+    if (!identified) {
+        replication_test.reach =
+            identified.error().reach == Reach::accepting ? Reach::rejecting : identified.error().reach;
+        replication_test.message = identified.error().message;
+    }
+    co_return replication_test;
+}
+
 asio::awaitable<void> audit_one(const AuditedServer& audited, postgres::Resolver& resolver, milliseconds timeout,
                                 ServerAudit& seen) {
     seen.node = audited.node;
@@ -175,8 +177,6 @@ asio::awaitable<void> audit_one(const AuditedServer& audited, postgres::Resolver
     session.close();
     if (audited.replication) seen.replication_test = co_await try_replication(*audited.replication, resolver, timeout);
 }
-
-}  // namespace
 
 asio::awaitable<std::vector<ServerAudit>> audit(std::vector<AuditedServer> audited, postgres::Resolver& resolver,
                                                 milliseconds timeout) {

@@ -20,6 +20,13 @@ struct AuditedServer {
 asio::awaitable<std::vector<ServerAudit>> audit(std::vector<AuditedServer> audited, postgres::Resolver& resolver,
                                                 milliseconds timeout);
 
+// One of them; unlike audit(), it may be cancelled.
+asio::awaitable<void> audit_one(const AuditedServer& audited, postgres::Resolver& resolver, milliseconds timeout,
+                                ServerAudit& seen);
+// Only the replication login.
+asio::awaitable<ReplicationTest> try_replication(postgres::Conninfo conninfo, postgres::Resolver& resolver,
+                                                 milliseconds timeout);
+
 // --- what is asked, by the server's version, and how the answers become a ServerAudit
 
 // One statement, one row, one JSON object; needs no grant. A witness is asked for its database and track_activities.

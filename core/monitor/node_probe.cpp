@@ -317,11 +317,16 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
         slowest_ = {}, unanswered_since_.reset();
     else if (had_session && answers)
         heard(std::max(seen.asked_at, sent_at_));  // a probe may take several statements
-    if (seen.reach == Reach::accepting) seen.last_contact = clock_.now();
+    if (seen.reach == Reach::accepting) {
+        seen.last_contact = clock_.now();
+        seen.round_trip = to_ms(round_trip_);
+    }
     if (seen.reach == Reach::accepting && !target_.witness) {
         if (seen.role == Role::standby) co_await find_timeline(seen, give_up_at);
         if (seen.role == Role::primary) co_await find_history(seen, give_up_at);
         co_await find_hba_rules(seen, give_up_at);
+        co_await find_archive_stall(seen, give_up_at);
+        co_await find_timer_run(seen, give_up_at);
         if (with_inventory && session_.connected())
             co_await take_inventory(session_, clock_.now() + std::max(timeout_, inventory_patience));
         add_inventory(seen);

@@ -19,6 +19,7 @@ struct Target {
     bool local = false;             // the node of this host
     milliseconds agent_expiry = shortest_agent_expiry;
     milliseconds min_interval{0};  // between two probes of a server that is not the primary
+    bool may_use_timer = false;    // its agent may be run by `watch --once`
 };
 
 // How closely a primary on another host is watched between the looks.
@@ -69,6 +70,8 @@ class NodeProbe {
     void say(std::string remark) { target_.remark = std::move(remark); }
 
     const Observation& latest() const { return latest_; }
+    // When the server last loaded its configuration, as it prints that; empty: unknown.
+    std::string configuration_time() const { return settings_ ? settings_->loaded : ""; }
     bool is_witness() const { return target_.witness; }
     // Whether the same server answered both: two addresses may lead to one.
     bool met_the_same_server(const NodeProbe& other) const;
@@ -88,6 +91,8 @@ class NodeProbe {
     asio::awaitable<void> find_history(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> read_history(postgres::Session& session, Timeline timeline, BootTime give_up_at);
     asio::awaitable<void> find_hba_rules(Observation& seen, BootTime give_up_at);
+    asio::awaitable<void> find_archive_stall(Observation& seen, BootTime give_up_at);
+    asio::awaitable<void> find_timer_run(Observation& seen, BootTime give_up_at);
     // Its answer's second column, as IDENTIFY_SYSTEM and TIMELINE_HISTORY have it; may be empty.
     asio::awaitable<postgres::Answer<std::string>> replication_command(postgres::Session& session, std::string command,
                                                                        BootTime give_up_at);
@@ -147,6 +152,8 @@ class NodeProbe {
     BootTime settings_at_;
     std::optional<BootTime> hba_read_for_;  // the value of settings_at_ then
     std::optional<std::vector<HbaDigest>> hba_rules_;
+    BootTime archive_due_at_{};
+    std::optional<milliseconds> archive_stall_;
     struct KnownTimeline {
         std::optional<Lsn> received, replayed;
         Timeline timeline;

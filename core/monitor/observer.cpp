@@ -44,7 +44,7 @@ std::vector<Target> targets(const config::Config& config, const std::vector<Node
         if (wanted(node.name))
             all.push_back({node.name, reach(config, node, as), false, node.votes ? lock : std::nullopt, remark,
                            node.name == config.local, expiry,
-                           min_probe_interval(config) / (node.name == config.local ? 8 : 1)});
+                           min_probe_interval(config) / (node.name == config.local ? 8 : 1), !lock});
     for (const auto& witness : config.witnesses)
         if (wanted(witness.name)) all.push_back({witness.name, config.reach(witness), true, lock});
     return all;
@@ -143,6 +143,17 @@ void Prober::kick() {
     if (etcd_) etcd_->kick();
 }
 
+void Prober::kick(const NodeName& node) {
+    for (const auto& probe : probes_)
+        if (probe->latest().node == node) probe->kick();
+}
+
+std::string Prober::configuration_time(const NodeName& node) const {
+    for (const auto& probe : probes_)
+        if (probe->latest().node == node) return probe->configuration_time();
+    return {};
+}
+
 void Prober::beat(std::optional<Heartbeat> heartbeat) {
     for (const auto& probe : probes_) probe->beat(heartbeat);
 }
@@ -198,12 +209,14 @@ Observer::Observer(asio::any_io_executor executor, const config::Config& config,
 
 asio::awaitable<void> Observer::look(bool with_inventory) {
     const auto until = clock_.now() + 1s;
-    const auto late = [](const Observation& node) { return node.reach == Reach::stalled; };
-    for (bool again = true; again;) {
+    co_await prober_.look_once(with_inventory);
+    co_await confirm(with_inventory, until);
+}
+
+asio::awaitable<void> Observer::confirm(bool with_inventory, BootTime until) {
+    while (clock_.now() < until &&
+           std::ranges::count(prober_.nodes(config_.local), Reach::stalled, &Observation::reach) > 0)
         co_await prober_.look_once(with_inventory);
-        const auto nodes = prober_.nodes(config_.local);
-        again = clock_.now() < until && std::any_of(nodes.begin(), nodes.end(), late);
-    }
 
     asio::steady_timer pause(co_await asio::this_coro::executor);
     for (int retries = 0; retries < 3 && clock_.now() < until; ++retries) {

@@ -39,6 +39,9 @@ class Prober {
     void stop();
     // Every node is looked at again at once, or as soon as the look under way has ended.
     void kick();
+    void kick(const NodeName& node);
+    // Changes with each reload of that server.
+    std::string configuration_time(const NodeName& node) const;
     // From now on each statement to a node begins with this comment, in place of Target::remark. Others read it in
     // Observation::rules, unless it is longer than their server's track_activity_query_size, less 6 bytes, allows. It
     // must not contain "/*" or "*/".
@@ -77,6 +80,8 @@ class Observer {
     // For a command: all nodes once, and again while one is late, up to a second in all. Agents may have shorter
     // deadlines, but a person who gets the answer "there is no primary" from a busy server is misled.
     asio::awaitable<void> look(bool with_inventory);
+    // The part of look() that follows the first probe.
+    asio::awaitable<void> confirm(bool with_inventory, BootTime until);
     Prober& prober() { return prober_; }
     const Prober& prober() const { return prober_; }
     postgres::Resolver& resolver() { return resolver_; }

@@ -18,6 +18,8 @@ namespace {
 
 using nlohmann::json;
 
+constexpr int least_status_capacity = 512;
+
 // Read privileges are asked for first: a setting that may not be read would fail the whole statement.
 constexpr std::string_view node_settings = R"(,
   current_setting('default_transaction_read_only')::bool AS read_only,
@@ -38,10 +40,27 @@ constexpr std::string_view node_settings = R"(,
   current_setting('max_replication_slots')::int AS max_replication_slots,
   pg_has_role('pg_read_all_stats', 'USAGE') AS reads_stats,
   has_function_privilege('pg_hba_file_rules()', 'EXECUTE') AS reads_hba,
-  NOT current_setting('track_activities')::bool
-    OR (SELECT setting::int FROM pg_settings WHERE name = 'track_activity_query_size') < 512 AS hides_agent_status,
+  current_setting('track_activities')::bool AS tracks_activities,
+  pg_size_bytes(current_setting('track_activity_query_size')) AS status_capacity,
   current_setting('max_connections')::int8 - current_setting('superuser_reserved_connections')::int8
     - coalesce(current_setting('reserved_connections', true)::int8, 0) AS connections)";
+
+// What our own role or database overrides says nothing about applications.
+constexpr std::string_view durability_settings = R"(,
+  (SELECT json_agg(json_build_array(name, value, scope)) FROM (SELECT * FROM (
+      SELECT name, setting AS value, '' AS scope FROM pg_settings
+       WHERE name IN ('synchronous_commit', 'fsync') AND source NOT IN ('user', 'database user', 'session', 'client')
+      UNION ALL
+      SELECT 'synchronous_commit', lower(substr(entry, 20)), concat_ws(' in ', 'role ' || {}, 'database ' || {})
+        FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole LEFT JOIN pg_database d ON d.oid = setdatabase,
+             unnest(setconfig) entry
+       WHERE starts_with(entry, 'synchronous_commit=') AND rolname IS DISTINCT FROM current_user) all_values
+    WHERE value NOT IN ('on', 'true', 'yes', '1', 'remote_apply') ORDER BY scope COLLATE "C", name LIMIT 8) weak)
+    AS weak_durability,
+  CASE WHEN has_function_privilege('pg_ls_archive_statusdir()', 'EXECUTE') THEN current_setting('archive_mode') END
+    AS archive_mode,
+  has_function_privilege('pg_stat_file(text, boolean)', 'EXECUTE')
+    AND has_function_privilege('pg_read_binary_file(text, bigint, bigint, boolean)', 'EXECUTE') AS reads_files)";
 
 // To read pg_stat_activity costs a server more than all the rest: it is read once, by the function below the view, and
 // what belongs together is put together here. The rows are [pid, role, application_name, client_addr, remark], and of
@@ -260,12 +279,15 @@ std::string statement(std::string_view columns, std::string_view figures, std::s
 }  // namespace
 
 std::string settings_sql(bool witness) {
+    const auto of_node =
+        std::string{node_settings} + fmt::format(fmt::runtime(durability_settings), postgres::as_ascii_sql("rolname"),
+                                                 postgres::as_ascii_sql("datname"));
     return fmt::format(R"(SELECT row_to_json(v) FROM (SELECT pg_conf_load_time()::text AS loaded,
   (SELECT system_identifier::text FROM pg_control_system()) AS system_identifier,
   extract(epoch FROM pg_postmaster_start_time())::float8 AS started,
   quote_ident(current_user)::regrole::oid AS role,
   (SELECT oid FROM pg_database WHERE datname = current_database()) AS database{}) v)",
-                       witness ? "" : node_settings);
+                       witness ? "" : of_node);
 }
 
 std::string status_sql(const std::optional<LeaseLock>& lock, milliseconds agent_expiry) {
@@ -315,7 +337,13 @@ Result<ServerSettings> read_settings(std::string_view text) try {
     settings.connections = get<std::int64_t>(row, "connections");
     settings.reads_stats = get<bool>(row, "reads_stats").value_or(false);
     settings.reads_hba = get<bool>(row, "reads_hba").value_or(false);
-    seen.hides_agent_status = get<bool>(row, "hides_agent_status").value_or(false);
+    settings.reads_files = get<bool>(row, "reads_files").value_or(false);
+    settings.archive_mode = get<std::string>(row, "archive_mode").value_or("off");
+    seen.status_capacity = get<int>(row, "status_capacity").value_or(default_status_capacity);
+    seen.hides_agent_status =
+        !get<bool>(row, "tracks_activities").value_or(true) || seen.status_capacity < least_status_capacity;
+    for (const auto& cells : rows(row, "weak_durability"))
+        seen.weak_durability.push_back({cells.at(0), cells.at(1), cells.at(2)});
     seen.read_only = get<bool>(row, "read_only");
     seen.synchronous_standby_names = get<std::string>(row, "synchronous_standby_names");
     seen.primary_slot_name = get<std::string>(row, "primary_slot_name");
@@ -361,6 +389,8 @@ Result<void> read_status(std::string_view text, const ServerSettings& settings, 
             {slot.at(0).get<std::string>(), cell<bool>(slot, 1).value_or(false), cell<bool>(slot, 2).value_or(false)});
     read_slots(row, settings, node);
     node.hides_agent_status = settings.seen.hides_agent_status;
+    node.status_capacity = settings.seen.status_capacity;
+    node.weak_durability = settings.seen.weak_durability;
     node.replay_settings = settings.seen.replay_settings;
     // What a new client would be told; our own role may have connections in reserve.
     const auto clients = get<std::int64_t>(row, "clients");

@@ -22,7 +22,9 @@ struct ServerSettings {
     std::optional<std::int64_t> connections;  // for ordinary roles
     bool reads_stats = false;
     bool reads_hba = false;
-    Observation seen;  // the fields that are settings, and what is `missing` of them
+    bool reads_files = false;
+    std::string archive_mode = "off";  // also if the role may not see what is to be archived
+    Observation seen;                  // the fields that are settings, and what is `missing` of them
 };
 // One statement, one row, one JSON object. Reads only; needs no grant, but says which ones would show more.
 std::string settings_sql(bool witness);

@@ -81,6 +81,17 @@ static void fields(JsonFields& f, PlannedSummary& planned) {
     f.text("step", planned.step);
 }
 
+static void fields(JsonFields& f, WeakDurability& weak) {
+    f.required("setting", weak.setting);
+    f.required("value", weak.value);
+    f.text("scope", weak.scope);
+}
+
+static void fields(JsonFields& f, TimerRun& run) {
+    f.required("age_ms", run.age);
+    f.text("status", run.status);
+}
+
 static void fields(JsonFields& f, Observation& node) {
     f.required("node", node.node);
     f.required("host", node.host);
@@ -138,6 +149,11 @@ static void fields(JsonFields& f, Observation& node) {
     f.rare("replication_slots", node.slots);
     f.rare("max_replication_slots", node.max_replication_slots);
     f.rare("planned", node.planned);
+    f.rare("weak_durability", node.weak_durability);
+    f.rare("archive_stall_ms", node.archive_stall);
+    f.rare("timer_run", node.timer_run);
+    f.rare("status_capacity", node.status_capacity, default_status_capacity);
+    f.rare("round_trip_ms", node.round_trip);
 }
 
 void fields(JsonFields& f, LocalHost& host) {
@@ -203,6 +219,7 @@ void fields(JsonFields& f, Policy& policy) {
     f.required("nodes", policy.nodes);
     f.rare("copies", policy.copies);
     f.optional("members", policy.members);
+    f.rare("instance", policy.instance);
     f.required("managed", policy.managed);
     f.required("slot", policy.slot);
     f.period("scan_period_ms", policy.scan_period);

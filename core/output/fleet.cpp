@@ -80,8 +80,9 @@ Json row_json(const FleetRow& row) {
 ClusterState FleetRow::state() const {
     if (error) return ClusterState::invalid;
     if (!probed) return ClusterState::unknown;
+    const bool is_paused = std::ranges::count(probed->alerts, AlertCode::paused, &Alert::code) > 0;
     switch (probed->verdict) {
-        case Verdict::healthy: return ClusterState::healthy;
+        case Verdict::healthy: return is_paused ? ClusterState::paused : ClusterState::healthy;
         case Verdict::degraded: return ClusterState::degraded;
         case Verdict::many_primaries: return ClusterState::many_primaries;
         case Verdict::no_primary: break;
@@ -119,7 +120,7 @@ FleetCells cells_of(const FleetRow& row) {
 
 Paint paint_of(ClusterState state) {
     if (state == ClusterState::healthy) return Paint::good;
-    return state == ClusterState::degraded || state == ClusterState::unknown ? Paint::warn : Paint::bad;
+    return state >= ClusterState::unknown ? Paint::warn : Paint::bad;
 }
 
 std::string fleet_summary(const Fleet& fleet) {

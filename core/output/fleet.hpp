@@ -17,6 +17,7 @@ enum class ClusterState {
     invalid,       // the file could not be loaded
     unknown,       // not probed yet, or not lately
     degraded,
+    paused,  // otherwise healthy, but there is no failover
     healthy,
 };
 

@@ -4,119 +4,155 @@
 
 #include <algorithm>
 
+#include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
+#include "model/agent_status.hpp"
 #include "model/sync_set.hpp"
+#include "output/human.hpp"
+#include "output/json.hpp"
 #include "output/json_fields.hpp"
+#include "output/summary.hpp"
 #include "output/units.hpp"
+#include "output/words.hpp"
 
 namespace pgcm::output {
 namespace {
 
+using failover::LossOutlook;
+
 constexpr int first_major_with_promises = 13;
+constexpr std::string_view no_commit_lost = "no acknowledged commit is lost";
 
-// What the servers show, beyond the configuration.
-struct ServerConditions {
-    bool allow_promises = true;
-    bool commits_wait = true;
-    bool paused = false;
-};
-
-// The standbys that can confirm a commit, under the least favourable primary.
-int confirming_standbys(const Policy& policy) {
-    auto fewest = std::ssize(policy.nodes);
-    for (const auto& primary : policy.nodes)
-        fewest = std::min(fewest, std::ranges::count_if(policy.nodes, [&](const NodePolicy& standby) {
-                              return failover::may_be_waited_for(standby.name, primary.name, policy);
-                          }));
-    return static_cast<int>(fewest);
+Guarantee single_node_guarantee() {
+    return {0, false, {}, "none without a promotable standby: no failover, and commits can be lost with the node"};
 }
 
-int promotable_nodes(const Policy& policy) {
-    return static_cast<int>(std::ranges::count(policy.nodes, false, &NodePolicy::nofailover));
-}
-
-int tolerated_failures(const Policy& policy) {
-    int most = promotable_nodes(policy) - 1;
-    if (policy.quorum == Quorum::majority)
-        most = std::min(most, static_cast<int>(policy.voters()) - majority_of(policy.voters()));
-
-    // An election needs all nodes but `count`, and the new primary needs `count` standbys for its commits.
-    const int count = policy.synchronous_standbys();
-    if (failover::counts_nodes(policy)) most = std::min({most, count, confirming_standbys(policy) - count});
-    return std::max(most, 0);
-}
-
-std::string failures_clause(const Policy& policy, int tolerated) {
+std::string tolerance_clause(const Policy& policy, int tolerated) {
     if (tolerated == 0) return "writes can stop when one node fails";
     return fmt::format("any {} of {} {} may fail", tolerated, policy.voters(),
                        policy.voters() == policy.nodes.size() ? "nodes" : "voters");
 }
 
-std::string loss_clause(const Policy& policy, const ServerConditions& servers) {
+std::string configured_loss_clause(const Policy& policy) {
     if (policy.sync_mode == SyncMode::off) return "your synchronous_standby_names decides which commits can be lost";
-    if (confirming_standbys(policy) == 0) return "the latest commits can be lost";
+    if (failover::confirming_standbys(policy) == 0) return "the latest commits can be lost";
     if (!policy.sync_strict) return "commits can be lost if a standby fails too";
-    if (!servers.commits_wait) return "commits can be lost until the primary's agent applies sync.strict";
     if (policy.quorum == Quorum::any) return "every acknowledged commit is on a standby";
-    return "no acknowledged commit is lost";
+    return std::string{no_commit_lost};
 }
 
-milliseconds failover_delay(const Policy& policy, const ServerConditions& servers) {
-    if (policy.quorum == Quorum::any) return policy.failover_after;
-    if (failover::counts_nodes(policy) && servers.allow_promises) return policy.suspect_after;
-    return std::max(policy.failover_after, policy.lease_ttl);
+// The primary's is the first in a change, which may be unfinished.
+bool all_agents_are_strict(const View& view) {
+    const auto is_strict = [](std::string_view message) { return status_value(message, "sync.strict") == "true"; };
+    return std::ranges::all_of(view.nodes, [&](const Observation& node) {
+        return std::ranges::all_of(status_messages(node.node, view), is_strict);
+    });
 }
 
-Guarantee guarantee_under(const Policy& policy, const ServerConditions& servers) {
-    if (policy.nodes.size() < 2)
-        return {0, false, {}, "none without a promotable standby: no failover, and commits can be lost with the node"};
+std::string present_loss_clause(const Observation& primary, const View& view, const Policy& policy) {
+    if (policy.sync_mode == SyncMode::off || failover::confirming_standbys(policy) == 0)
+        return configured_loss_clause(policy);
 
-    Guarantee guarantee;
-    guarantee.tolerated_failures = tolerated_failures(policy);
-    guarantee.lossless = failover::counts_nodes(policy) && policy.quorum == Quorum::majority &&
-                         confirming_standbys(policy) > 0 && servers.commits_wait;
-
-    auto& text = guarantee.text;
-    text = failures_clause(policy, guarantee.tolerated_failures) + "; " + loss_clause(policy, servers) + "; ";
-    const bool loses_majority = policy.quorum == Quorum::majority && policy.voters() < 3;
-    if (policy.mode == FailoverMode::manual || promotable_nodes(policy) < 2 || loses_majority) {
-        text += "no automatic failover";
-    } else if (servers.paused) {
-        text += "no failover until pgcm resume";
-    } else {
-        guarantee.failover_after = failover_delay(policy, servers);
-        text += "failover after about " + duration(*guarantee.failover_after);
-        if (policy.quorum == Quorum::any) text += "; a network partition can leave two primaries";
+    for (const auto& node : view.nodes) {
+        if (node.weak_durability.empty()) continue;
+        const auto& [setting, value, scope] = node.weak_durability.front();
+        return printable(fmt::format("commits can be lost, because {} is {} {}", setting, value,
+                                     scope.empty() ? "on " + node.node.str() : "for " + scope));
     }
-    return guarantee;
+
+    // '*' also matches clients that cannot be promoted.
+    const auto names = read_sync_names(primary.synchronous_standby_names.value_or(""));
+    if (policy.sync_strict && (!names || names->all))
+        return "commits can be lost until the primary's agent applies sync.strict";
+    if (policy.sync_strict && !all_agents_are_strict(view))
+        return "commits can be lost until all agents apply sync.strict";
+    return names ? configured_loss_clause(policy) : "the latest commits can be lost";
+}
+
+bool fails_over_automatically(const Policy& policy) {
+    const bool loses_majority = policy.quorum == Quorum::majority && policy.voters() < 3;
+    const auto promotable = std::ranges::count(policy.nodes, false, &NodePolicy::nofailover);
+    return policy.mode == FailoverMode::automatic && promotable >= 2 && !loses_majority;
+}
+
+milliseconds failover_delay(const Policy& policy, bool by_promises) {
+    if (policy.quorum == Quorum::any) return policy.failover_after;
+    return by_promises ? policy.suspect_after : std::max(policy.failover_after, policy.lease_ttl);
+}
+
+std::string failover_clause(const Policy& policy, std::optional<milliseconds> outage) {
+    const auto text = outage ? "failover after about " + duration(*outage) : "a failover can take minutes";
+    return policy.quorum == Quorum::any ? text + "; a network partition can leave two primaries" : text;
+}
+
+std::string critical_voters_clause(const std::vector<LossOutlook>& losses) {
+    auto critical = losses;
+    std::erase_if(critical, [](const LossOutlook& loss) { return loss.primary.has_value(); });
+    const auto name = [](const LossOutlook& loss) { return printable(loss.lost.str()); };
+    return "writes can stop if " + joined(critical, name, " or ") + " fails";
+}
+
+Json loss_json(const LossOutlook& loss) {
+    return {{"lost", loss.lost.str()},
+            {"primary", JsonFields::bare(loss.primary)},
+            {"outage_ms", JsonFields::bare(loss.outage)},
+            {"reasons", JsonFields::told(loss.reasons)}};
 }
 
 }  // namespace
 
 Guarantee guarantee_of(const Policy& policy, int major_version) {
-    return guarantee_under(policy, {.allow_promises = major_version >= first_major_with_promises});
+    if (policy.nodes.size() < 2) return single_node_guarantee();
+
+    Guarantee guarantee;
+    guarantee.tolerated_failures = failover::configured_tolerance(policy);
+    const auto loss = configured_loss_clause(policy);
+    guarantee.lossless = loss == no_commit_lost;
+    guarantee.text = tolerance_clause(policy, guarantee.tolerated_failures) + "; " + loss + "; ";
+    if (!fails_over_automatically(policy)) {
+        guarantee.text += "no automatic failover";
+        return guarantee;
+    }
+
+    const bool by_promises = guarantee.lossless && major_version >= first_major_with_promises;
+    guarantee.failover_after = failover_delay(policy, by_promises);
+    guarantee.text += failover_clause(policy, failover::expected_failover(policy, by_promises, 0ms));
+    return guarantee;
 }
 
 Guarantee guarantee_of(const Policy& policy, const View& view) {
-    ServerConditions servers;
-    servers.allow_promises = std::ranges::none_of(view.nodes, [](const Observation& node) {
-        return node.hides_agent_status ||
-               (node.server_version && *node.server_version / 10000 < first_major_with_promises);
-    });
+    const auto serving = primaries_of(view);
+    if (serving.size() != 1)
+        return {
+            0, false, {}, serving.empty() ? "none while there is no primary" : "none while there are two primaries"};
+    if (policy.nodes.size() < 2) return single_node_guarantee();
 
-    // '*' also matches clients that cannot be promoted.
-    servers.commits_wait = std::ranges::all_of(primaries(view, cluster_system(view)), [](const Observation* primary) {
-        const auto names = read_sync_names(primary->synchronous_standby_names.value_or(""));
-        return names && !names->all;
-    });
+    Guarantee guarantee;
+    guarantee.losses = failover::all_outlooks(view, policy);
+    guarantee.tolerated_failures = failover::present_tolerance(guarantee.losses, view, policy);
+    const auto loss = present_loss_clause(*serving.front(), view, policy);
+    guarantee.lossless = loss == no_commit_lost;
 
-    const auto pause = pause_of(view);
-    servers.paused = pause && holds(*pause, view);
-    auto guarantee = guarantee_under(policy, servers);
+    auto& text = guarantee.text;
+    text = guarantee.tolerated_failures > 0 ? tolerance_clause(policy, guarantee.tolerated_failures)
+                                            : critical_voters_clause(guarantee.losses);
+    text += "; " + loss + "; ";
+
+    const auto of_primary = failover::outlook_without(serving.front()->node, view, policy);
+    if (of_primary.primary) {
+        const auto status = failover::word_of(*of_primary.primary, view, policy);
+        guarantee.failover_after = failover_delay(policy, status && status->promises);
+        text += failover_clause(policy, of_primary.outage);
+    } else if (!fails_over_automatically(policy)) {
+        text += "no automatic failover";
+    } else {
+        const bool is_paused = std::ranges::count(of_primary.reasons, Rule::paused, &Reason::rule) > 0;
+        text += is_paused ? "no failover until pgcm resume" : "no failover to rely on";
+    }
 
     const auto voters = view.voters();
     const auto failed = std::ssize(voters) - std::ranges::count(voters, Reach::accepting, &Observation::reach);
-    if (failed > 0) guarantee.text += "; unreachable already: " + std::to_string(failed);
+    if (failed > 0) text += "; unreachable already: " + std::to_string(failed);
     return guarantee;
 }
 
@@ -130,6 +166,35 @@ std::string with_guarantee(std::string_view document, const Guarantee& guarantee
                          {"lossless", guarantee.lossless},
                          {"failover_after_ms", JsonFields::bare(guarantee.failover_after)},
                          {"text", guarantee.text}};
+    for (const auto& loss : guarantee.losses) json["guarantee"]["losses"].push_back(loss_json(loss));
+    return print(json, layout);
+}
+
+std::string outlook_text(const LossOutlook& outlook, const Style& style) {
+    std::string outcome = "writes may not resume without the operator";
+    if (outlook.primary) {
+        outcome = printable(outlook.primary->str()) + (outlook.election ? " takes over" : " stays the primary");
+        if (!outlook.outage)
+            outcome += "; writes can stop for minutes";
+        else if (*outlook.outage > 0ms)
+            outcome += "; writes stop for about " + duration(*outlook.outage);
+        else
+            outcome += "; writes continue";
+    }
+
+    auto text = labelled("without", outlook.primary ? Paint::good : Paint::bad,
+                         printable(outlook.lost.str()) + ": " + outcome, style);
+    for (const auto& reason : outlook.reasons)
+        text += labelled(&reason == &outlook.reasons.front() ? "because" : "", Paint::dim, words(reason), style);
+    return outlook.election ? text + "\n" + candidates_table(*outlook.election, style) : text;
+}
+
+std::string outlook_json(const LossOutlook& outlook, Layout layout) {
+    auto election = outlook.election.value_or(Election{outlook.primary, {}, {}, {}});
+    if (!outlook.primary) election.winner.reset();
+
+    auto json = Json::parse(election_json(election, Layout::line));
+    json["loss"] = loss_json(outlook);
     return print(json, layout);
 }
 

@@ -19,6 +19,7 @@ std::string probe_table(const View& view, const Policy& policy, const Style& sty
 
 // Who should be primary and, node by node, why or why not.
 std::string election_table(const Election& election, const Style& style);
+std::string candidates_table(const Election& election, const Style& style);  // only its rows
 
 // The actions, the reasons, and the election where there was one.
 std::string decision_text(const Decision& decision, const Style& style);

@@ -44,7 +44,11 @@ std::string election_table(const Election& election, const Style& style) {
         out = entry("winner", painted(printable(election.winner->str()), Paint::bold, style), Paint::good, style);
     else
         out = entry("winner", "nobody", Paint::bad, style);
-    out += because(election.reasons, style);
+    const auto candidates = candidates_table(election, style);
+    return out + because(election.reasons, style) + (candidates.empty() ? "" : "\n" + candidates);
+}
+
+std::string candidates_table(const Election& election, const Style& style) {
     Table table{{"NODE", ">RANK", "ELIGIBLE", "WHY"}};
     for (const auto& candidate : election.candidates) {
         // Where a primary stays they are not ranked.
@@ -57,7 +61,7 @@ std::string election_table(const Election& election, const Style& style) {
              candidate.rank ? std::to_string(*candidate.rank) : "",
              Cell(eligible, candidate.eligible ? Paint::good : Paint::dim), open ? "no objections" : why});
     }
-    return table.empty() ? out : out + "\n" + table.str(style);
+    return table.empty() ? "" : table.str(style);
 }
 
 std::string decision_text(const Decision& decision, const Style& style) {

@@ -44,6 +44,7 @@ static void fields(JsonFields& f, Incident& incident) {
     f.text("action", incident.action);
     f.optional("done", incident.done);
     f.optional("over", incident.over);
+    f.rare("switchover", incident.is_switchover);
 }
 
 static void fields(JsonFields& f, History& history) {

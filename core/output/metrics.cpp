@@ -169,6 +169,12 @@ void put_lease(Writer& out, const View& view, const Figures& figures) {
     }
 }
 
+void put_guarantee(Writer& out, const Guarantee& guarantee) {
+    out.gauge("pgcm_tolerated_failures", "Voters that may fail now without stopping writes.",
+              guarantee.tolerated_failures);
+    out.gauge("pgcm_lossless", "1 while a failover would lose no acknowledged commit.", int{guarantee.lossless});
+}
+
 void put_agent(Writer& out, const Figures& figures) {
     out.gauge("pgcm_fresh", "1 while the agent's loop runs; otherwise no role is reported.", int{figures.fresh});
     if (figures.age) out.gauge("pgcm_turn_age_seconds", "Age of the loop's last iteration.", seconds(*figures.age));
@@ -178,10 +184,12 @@ void put_agent(Writer& out, const Figures& figures) {
     out.sample(figures.turns.count, {{"le", "+Inf"}}, "_bucket");
     out.sample(seconds(figures.turns.sum), {}, "_sum");
     out.sample(figures.turns.count, {}, "_count");
-    out.begin("pgcm_failovers_total", "counter", "Changes of the primary that this agent saw.");
+    out.begin("pgcm_failovers_total", "counter", "Unplanned changes of the primary that this agent saw.");
     out.sample(figures.failovers);
+    out.begin("pgcm_switchovers_total", "counter", "Planned changes of the primary that this agent saw.");
+    out.sample(figures.switchovers);
     if (figures.last_outage)
-        out.gauge("pgcm_last_failover_seconds", "How long the cluster had no primary at the last change.",
+        out.gauge("pgcm_last_failover_seconds", "How long the cluster had no primary at the last failover.",
                   seconds(*figures.last_outage));
     out.gauge("pgcm_operation_running", "1 while an operation runs on the local node.",
               int{figures.operation.has_value()});
@@ -195,13 +203,15 @@ void put_agent(Writer& out, const Figures& figures) {
 
 }  // namespace
 
-std::string metrics(const View& view, const Alerts& alerts, Verdict verdict, const Figures& figures) {
+std::string metrics(const View& view, const Alerts& alerts, Verdict verdict, const Figures& figures,
+                    const std::optional<Guarantee>& guarantee) {
     Writer out(view);
     put_node(out, view, figures);
     if (figures.fresh) {
         put_cluster(out, view, alerts, verdict);
         put_nodes(out, view);
         put_lease(out, view, figures);
+        if (guarantee) put_guarantee(out, *guarantee);
     }
     put_agent(out, figures);
     return out.take();

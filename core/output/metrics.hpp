@@ -5,10 +5,12 @@
 #include "model/alert.hpp"
 #include "model/figures.hpp"
 #include "model/view.hpp"
+#include "output/guarantee.hpp"
 
 namespace pgcm::output {
 
 // What is not known has no sample, but for the roles, which are 0: an old view says nothing of them.
-std::string metrics(const View& view, const Alerts& alerts, Verdict verdict, const Figures& figures);
+std::string metrics(const View& view, const Alerts& alerts, Verdict verdict, const Figures& figures,
+                    const std::optional<Guarantee>& guarantee = {});
 
 }  // namespace pgcm::output

@@ -82,6 +82,7 @@ std::vector<NodeChange> HistoryReader::news(const View& view) {
 
 void HistoryReader::follow_incident(const JournalRecord& record, WallTime at) {
     const auto serving = primaries(record.view, cluster_system(record.view, record.state.system_identifier));
+    requests_.observe(record.view);
     if (serving.empty() && !incident_ && (primary_ || record.state.last_primary)) {
         incident_.emplace();
         incident_->before = primary_ ? primary_ : record.state.last_primary;
@@ -102,6 +103,7 @@ void HistoryReader::follow_incident(const JournalRecord& record, WallTime at) {
     if (!incident_) return;
     incident_->after = primary_;
     incident_->over = at;
+    incident_->is_switchover = requests_.take(*incident_->before, *primary_);
     // What follows a promotion, slots and a checkpoint, may take longer than until it accepts.
     if (incident_->decided && !incident_->done && primary_ == record.view.local) incident_->done = at;
     if (!since_ || at >= *since_) history_.incidents.push_back(*incident_);

@@ -1,6 +1,7 @@
 #pragma once
 // A journal, line by line, as History: only what changed is kept of each decision, so that it may be long.
 #include "model/history.hpp"
+#include "model/switchover_memory.hpp"
 #include "output/document.hpp"
 
 namespace pgcm::output {
@@ -34,6 +35,7 @@ class HistoryReader {
     Alerts standing_;
     std::string decided_;
     std::optional<NodeName> primary_;
+    SwitchoverMemory requests_;
 };
 
 // One phase of an incident: "detection", "election", "promotion" or "start", "first write".

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "model/instance_hint.hpp"
 #include "output/units.hpp"
 
 namespace pgcm::output {
@@ -216,6 +217,9 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::sync_count_not_known,
      "commits continue to wait for as many standbys as before[ ({names:q})], until {node|a standby} knows the smaller "
      "number: its agent must run with the new sync.count"},
+    {Rule::commits_would_wait,
+     "commits on {node|the primary} would wait for synchronous standbys[: {within_reach} could stream][, {needed} "
+     "needed]"},
     {Rule::slots_not_synced,
      "{node|this standby} does not synchronize the failover slots of the primary yet[, and has stale ones of its own: "
      "{slots}][: primary_conninfo has no {missing}]"},
@@ -364,6 +368,36 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "{node|the best standby} is not promoted, because that could lose acknowledged commits: too few nodes can vouch "
      "for their WAL[, {able}][ with {needed} needed]; start the missing nodes, or accept the loss and run "
      "`pgcm promote --force` there"},
+    {AlertCode::failover_impossible,
+     "a failover may be impossible if the primary {node|of this cluster} is lost now[: {message}]; `pgcm elect "
+     "--without NODE` explains it"},
+    {AlertCode::commits_not_durable,
+     "{setting|synchronous_commit} is {value|weakened}[ for {scope}] on {node|a node}, so a failover or a crash can "
+     "lose acknowledged commits; turn it on with `pgcm settings`, ALTER ROLE or ALTER DATABASE"},
+    {AlertCode::archive_failing,
+     "{node|a node} has archived no WAL[ for {since_ms}] although some is ready, so pg_wal grows and backups are "
+     "incomplete; see its server log for the error of archive_command"},
+    {AlertCode::agent_cannot_connect,
+     "the agent of {node|a node} is not connected to {server|a voter}, which a failover may need; run `pgcm probe` "
+     "on the agent's host for the cause"},
+    {AlertCode::replication_refused,
+     "{node|a node} could not stream from another node after a failover[: {message}]; run `pgcm config check` there"},
+    {AlertCode::server_exited,
+     "the server of {node|a node} has exited with an error[: {message}]; correct that, and its agent starts it again"},
+    {AlertCode::start_would_fail,
+     "the server of {node|a node} would not start again[: {message}]; correct its configuration, for example with "
+     "`pgcm settings --reset SETTING`"},
+    {AlertCode::check_failed,
+     "{node|a node} has a problem that would make a failover or a rejoin fail[: {message}]; run `pgcm config check` "
+     "there"},
+    {AlertCode::certificate_expires,
+     "a certificate of {node|a node} needs renewal[: {message}]; replace it, and reload the server and the agent"},
+    {AlertCode::configuration_rejected,
+     "the agent of {node|a node} cannot use its configuration file[: {message}]; correct the file, and run "
+     "`systemctl reload pgcm-watch` there"},
+    {AlertCode::upgrade_unfinished,
+     "a major upgrade is unfinished on {node|a node}, which keeps both copies of the data; run `pgcm upgrade "
+     "--finish` when no rollback is needed"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({
@@ -409,6 +443,41 @@ std::string_view pattern_of(const std::array<Sentence<E>, n>& sentences, E which
     return sentences.at(static_cast<std::size_t>(which)).second;
 }
 
+// Where a host answers, neither it nor the network is the matter.
+std::optional<std::string_view> special_advice(const Alert& alert) {
+    const auto has = [&](const Fact& fact) { return std::ranges::count(alert.facts, fact) > 0; };
+    const auto has_reach = [&](Reach reach) { return has({"reach", std::string(name_of(reach))}); };
+    if (has({"hosts_respond", true})) return "; their hosts respond, so see the other alerts for the cause";
+    if (alert.code == AlertCode::node_unreachable && has_reach(Reach::refused))
+        return "; its host responds, but the server is down: see its log, and run `pgcm history` there";
+
+    const bool of_reach = alert.code == AlertCode::node_unreachable || alert.code == AlertCode::witness_unreachable;
+    if (of_reach && has_reach(Reach::rejecting)) return "; check its server log, and run `pgcm config check`";
+    return std::nullopt;
+}
+
+// Removes that fact, and returns its text.
+std::string take_fact(Facts& facts, std::string_view key) {
+    const auto fact = std::ranges::find(facts, key, &Fact::key);
+    if (fact == facts.end()) return {};
+    const auto* text = std::get_if<std::string>(&fact->value);
+    auto taken = text != nullptr ? *text : "";
+    facts.erase(fact);
+    return taken;
+}
+
+// failover_impossible carries a reason: its rule, the node that it is about, and its facts.
+Facts facts_to_tell(const Alert& alert) {
+    auto facts = alert.facts;
+    take_fact(facts, "hosts_respond");
+    if (alert.code != AlertCode::failover_impossible) return facts;
+
+    const auto rule = from_name<Rule>(take_fact(facts, "rule"));
+    const auto about = NodeName::make(take_fact(facts, "about"));
+    if (!rule) return facts;
+    return {{"message", words(Reason{*rule, about ? std::optional{*about} : std::nullopt, facts})}};
+}
+
 }  // namespace
 
 std::string words(const Reason& reason) {
@@ -419,13 +488,9 @@ std::string words(const Alert& alert) {
     // Facts that the sentence has no gap for stand before what to do.
     const auto pattern = pattern_of(alerts, alert.code);
     const auto semicolon = pattern.rfind(';');
-    // Where somebody answers neither host nor network is the matter.
-    const bool of_reach = alert.code == AlertCode::node_unreachable || alert.code == AlertCode::witness_unreachable;
-    const bool rejects =
-        of_reach && std::find(alert.facts.begin(), alert.facts.end(),
-                              Fact{"reach", std::string(name_of(Reach::rejecting))}) != alert.facts.end();
-    return fill(pattern.substr(0, semicolon), alert.node, alert.facts) +
-           std::string{rejects ? "; check its server log, and run `pgcm config check`" : pattern.substr(semicolon)};
+    const auto advice = special_advice(alert).value_or(pattern.substr(semicolon));
+    return fill(pattern.substr(0, semicolon), alert.node, facts_to_tell(alert)) +
+           hint_for_instance(std::string{advice}, alert.instance);
 }
 
 std::string words(const Action& action) {

@@ -63,6 +63,11 @@ bool Session::connected() const {
     return connection_ && !logs_in_to_ && PQstatus(connection_.get()) == CONNECTION_OK;
 }
 
+std::string Session::password() const {
+    const char* found = connected() ? PQpass(connection_.get()) : nullptr;
+    return found == nullptr ? "" : found;
+}
+
 int Session::server_version() const {
     return connected() ? PQserverVersion(connection_.get()) : 0;
 }

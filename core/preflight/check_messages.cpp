@@ -214,6 +214,12 @@ constexpr auto messages = std::to_array<Message>({
      "before PostgreSQL 14 this hides the wait event of the startup process, so a restarted standby never follows the "
      "primary",
      "", "ALTER SYSTEM SET track_activities = on", reload},
+    {start_would_fail, "a test start with its present configuration fails[: {message}]",
+     "the server stays down after a crash, a restart or a switchover",
+     "correct its configuration files, or run: pgcm settings --reset SETTING"},
+    {certificate_expires, "the certificate {file|of this host}[ expires in {left_ms}][ expired {ago_ms} ago]",
+     "whoever verifies an expired certificate refuses the connection",
+     "replace it, then run SELECT pg_reload_conf(), and: sudo systemctl reload pgcm-watch"},
 });
 
 template <std::size_t n>

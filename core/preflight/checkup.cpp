@@ -11,6 +11,7 @@
 #include "monitor/observer.hpp"
 #include "os/process.hpp"
 #include "preflight/diagnose.hpp"
+#include "preflight/next_start.hpp"
 #include "server/operations.hpp"
 
 namespace pgcm::preflight {
@@ -31,22 +32,50 @@ std::optional<int> major_of(const std::string& said) {
 
 class CheckupRun {
   public:
-    CheckupRun(const config::Config& config, const Clock& clock, asio::io_context& io)
-        : config_(config), clock_(clock), observer_(io.get_executor(), config, clock) {}
+    CheckupRun(const config::Config& config, const Clock& clock, postgres::Resolver& resolver)
+        : config_(config), clock_(clock), resolver_(resolver) {}
 
-    asio::awaitable<CheckResults> run() {
-        if (config_.local) co_await look_at_host();
-        co_await observer_.look(true);
-        const auto view = observer_.view();
+    asio::awaitable<CheckResults> check_local(View view, std::optional<HostAudit>& host) {
+        const auto timeout = std::max<milliseconds>(config_.policy.probe_timeout, 5s);
+        const monitor::AuditedServer local{*config_.local, config_.reach(*config_.find(*config_.local)), false, {}};
+        co_await monitor::audit_one(local, resolver_, timeout, checkup_.servers.emplace_back());
+
+        co_await survey_data_directory();
+        if (!host) {
+            co_await find_program_versions();
+            co_await audit_next_start(config_, checkup_.find(*config_.local), *checkup_.host);
+            compare_directories();
+            host = checkup_.host;
+        }
+        checkup_.host = host;
+
+        for (auto& server : servers_to_audit(view)) {
+            if (!server.replication || config_.policy.find_copy(server.node) != nullptr) continue;
+            auto test = co_await monitor::try_replication(*server.replication, resolver_, timeout);
+            checkup_.servers.emplace_back().node = server.node;
+            checkup_.servers.back().replication_test = std::move(test);
+        }
+        co_return preflight::diagnose(view, checkup_, config_.policy, config_.server);
+    }
+
+    asio::awaitable<CheckResults> check_all(monitor::Observer& observer) {
+        if (config_.local) {
+            co_await survey_data_directory();
+            co_await find_program_versions();
+        }
+        co_await observer.look(true);
+        const auto view = observer.view();
         if (config_.local) {
             const auto mine = replication_to(*config_.find(*config_.local));
             checkup_.replication_user = mine.get("user").value_or("");
         }
         co_await look_up_addresses();
         auto servers = servers_to_audit(view);
-        checkup_.servers =
-            co_await monitor::audit(std::move(servers), observer_.resolver(), config_.policy.probe_timeout);
-        if (checkup_.host) compare_directories();
+        checkup_.servers = co_await monitor::audit(std::move(servers), resolver_, config_.policy.probe_timeout);
+        if (checkup_.host) {
+            compare_directories();
+            co_await audit_next_start(config_, checkup_.find(*config_.local), *checkup_.host);
+        }
         auto found = preflight::diagnose(view, checkup_, config_.policy, config_.server);
         if (config_.lease.etcd.votes == 0) co_return found;
 
@@ -121,12 +150,12 @@ class CheckupRun {
         for (const auto& node : config_.policy.nodes)
             for (const auto& address : node.addresses) {
                 if (address.host.empty() || address.host.front() == '/' || address.host.front() == '@') continue;
-                const auto found = co_await observer_.resolver().resolve(address.host, config_.policy.probe_timeout);
+                const auto found = co_await resolver_.resolve(address.host, config_.policy.probe_timeout);
                 if (found) checkup_.addresses[node.name].push_back(*found);
             }
     }
 
-    asio::awaitable<void> look_at_host() {
+    asio::awaitable<void> survey_data_directory() {
         auto& host = checkup_.host.emplace();
         server::DataDirectory data{config_.server, config_.state_dir, clock_, config_.command_timeout};
         const auto survey = co_await data.survey();
@@ -138,6 +167,9 @@ class CheckupRun {
         } else {
             host.trouble = survey.error().what;
         }
+    }
+
+    asio::awaitable<void> find_program_versions() {
         if (config_.server.bin_dir.empty()) co_return;
         for (const auto* program : {"postgres", "pg_rewind", "pg_basebackup"}) {
             Invocation invocation;
@@ -146,13 +178,13 @@ class CheckupRun {
             invocation.c_locale = true;
             const auto outcome = co_await pgcm::run(std::move(invocation));
             if (!outcome || !outcome->ok()) continue;  // config/check tells of those that are not there
-            if (const auto major = major_of(outcome->output)) host.program_majors.emplace(program, *major);
+            if (const auto major = major_of(outcome->output)) checkup_.host->program_majors.emplace(program, *major);
         }
     }
 
     const config::Config& config_;
     const Clock& clock_;
-    monitor::Observer observer_;
+    postgres::Resolver& resolver_;
     Checkup checkup_;
     Conninfo current_;  // the local primary_conninfo
 };
@@ -161,14 +193,22 @@ class CheckupRun {
 
 CheckResults check_up(const config::Config& config, const Clock& clock) {
     asio::io_context io{1};
-    CheckupRun run(config, clock, io);
+    monitor::Observer observer(io.get_executor(), config, clock);
+    CheckupRun run(config, clock, observer.resolver());
     CheckResults check_results;
-    asio::co_spawn(io, run.run(), [&](const std::exception_ptr& bug, CheckResults found) {
+    asio::co_spawn(io, run.check_all(observer), [&](const std::exception_ptr& bug, CheckResults found) {
         if (bug) std::rethrow_exception(bug);
         check_results = std::move(found);
     });
     io.run();
     return check_results;
+}
+
+asio::awaitable<CheckResults> check_local_node(const config::Config& config, const Clock& clock,
+                                               postgres::Resolver& resolver, View view,
+                                               std::optional<HostAudit>& host) {
+    CheckupRun run(config, clock, resolver);
+    co_return co_await run.check_local(std::move(view), host);
 }
 
 }  // namespace pgcm::preflight

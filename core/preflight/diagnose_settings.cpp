@@ -95,9 +95,22 @@ void check_wait_events(PreflightContext& context, const ServerAudit& server) {
         context.raise(wait_events_off, critical, server.node, {{"file", entry->second.file}});
 }
 
+void check_next_start(PreflightContext& context, const HostAudit& host) {
+    constexpr std::chrono::days renewal_period{14};
+    if (!host.start_error.empty())
+        context.raise(start_would_fail, critical, context.view.local, {{"message", host.start_error}});
+
+    for (const auto& [file, left] : host.certificates) {
+        if (left >= renewal_period) continue;
+        const auto when = left > 0ms ? Fact{"left_ms", left.count()} : Fact{"ago_ms", -left.count()};
+        context.raise(certificate_expires, left > 0ms ? warning : critical, context.view.local, {{"file", file}, when});
+    }
+}
+
 }  // namespace
 
 void check_settings(PreflightContext& context) {
+    if (context.checkup.host) check_next_start(context, *context.checkup.host);
     for (const auto& server : context.checkup.servers) {
         check_activity_tracking(context, server);
         if (server.witness) continue;

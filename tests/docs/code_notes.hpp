@@ -20,7 +20,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::no_primary, {"critical"}},
     {AlertCode::election_blocked, {"critical", "With a lease and a majority of the voters, but without a primary."}},
     {AlertCode::many_primaries, {"critical", "Also for a non-promotable standby that was promoted."}},
-    {AlertCode::no_standby, {"warning"}},
+    {AlertCode::no_standby, {"warning or notice", "A notice for a single node, unless pgcm recover has left it."}},
     {AlertCode::node_unreachable,
      {"warning or critical",
       "Also while open sessions continue but new logins fail: the server is out of connections, is in a smart "
@@ -84,6 +84,22 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::maintenance, {"notice", "The fact \"why\" has the requester and the reason."}},
     {AlertCode::operation_planned, {"notice", "The facts are title, by, state, and not_before or step."}},
     {AlertCode::pooler_failed, {"warning", "For 3 s it was unreachable, was not repointed, or lacked a node's file."}},
+    {AlertCode::failover_impossible,
+     {"warning", "Not while the cluster is paused, in manual mode, or if its configuration tolerates no failure."}},
+    {AlertCode::commits_not_durable,
+     {"warning or critical",
+      "Critical for the primary's own setting. fsync counts always, and synchronous_commit off or local if commits "
+      "should wait for a standby. With sync.strict, remote_write and settings of roles and databases count too. A "
+      "session's SET cannot be seen."}},
+    {AlertCode::archive_failing, {"warning", "For a minute."}},
+    {AlertCode::agent_cannot_connect, {"warning", "Only for a voter that accepts connections from here."}},
+    {AlertCode::replication_refused, {"warning", "From the checks of pgcm config check, which each agent repeats."}},
+    {AlertCode::server_exited, {"warning", "The message is the server's FATAL or PANIC line."}},
+    {AlertCode::start_would_fail, {"warning", "By a test start, which is repeated when a file changes."}},
+    {AlertCode::check_failed, {"warning", "Any other error that pgcm config check would report on that node."}},
+    {AlertCode::certificate_expires, {"warning", "Within 14 days, and in the last fifth of its lifetime."}},
+    {AlertCode::configuration_rejected, {"warning", "The agent keeps its last valid configuration until it stops."}},
+    {AlertCode::upgrade_unfinished, {"warning or notice", "A warning after 24 hours."}},
 };
 
 // Only where the message leaves something out.

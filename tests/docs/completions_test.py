@@ -164,7 +164,7 @@ class Completions(unittest.TestCase):
         expected |= {f"pgcm -c c.toml {name} {part} v": [] for name, part in told.OWN_OF_PARTS}
         expected |= {f"pgcm -c c.toml {name} ": NODES
                      for name in ("alter", "pause", "probe", "rebuild", "remove", "restart", "resume")}
-        expected |= {"pgcm -c c.toml config import v": ["view.json"]}
+        expected |= {f"pgcm -c c.toml config {part} v": ["view.json"] for part in ("import", "monitor")}
         self.check(expected)
 
     def test_a_value_is_no_command(self):

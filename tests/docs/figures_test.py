@@ -37,6 +37,8 @@ FIGURES = {
         ("http/settings.hpp", "streams", "{} event streams"),
     ],
     "pgcm-status.1": [
+        ("failover/outlook.cpp", "promotion_time", "{} ms for the promotion"),
+        ("failover/outlook.cpp", "round_trips_per_failover", "and {} times the longest round trip"),
         ("commands/fleet.cpp", "clusters_per_batch", "Up to {} clusters"),
         ("commands/fleet.cpp", "status_probe_timeout", "{} ms to answer"),
     ],

@@ -23,7 +23,8 @@ def documented(page):
 class Flags(unittest.TestCase):
     def test_there_are_commands(self):
         self.assertIn("watch", told.COMMANDS)
-        self.assertEqual(told.CONFIG_PARTS, ["check", "show", "set", "unset", "import", "init", "haproxy", "pgbouncer"])
+        self.assertEqual(told.CONFIG_PARTS,
+                         ["check", "show", "set", "unset", "import", "init", "monitor", "haproxy", "pgbouncer"])
 
     def test_global_flags(self):
         self.assertEqual(documented("pgcm.1"), told.GLOBAL | COMMON)

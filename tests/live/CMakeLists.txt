@@ -22,10 +22,10 @@ endfunction()
 pgcm_live_files(default quickstart defaults bootstrap_schema)
 set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pgcm
 
-set(production applications archive blocked_replay bootstrap forked_segment
+set(production applications archive blocked_replay bootstrap forked_segment guarantee
     readiness second_primary settings site_settings slot_names
     slow_archive slow_rejoin smart_shutdown stale_walsender standby_start
-    switchover_cascade switchover_outage wal_consumers)
+    switchover_cascade switchover_outage untrusted_role wal_consumers)
 pgcm_live_files(production ${production})
 pgcm_live_files(production state_directory NEEDS root)
 
@@ -84,7 +84,7 @@ foreach(name defaults etcd_failover bootstrap_schema state_directory own_files r
 endforeach()
 
 pgcm_live_files(hosts reboot shutdown package upgrade manual_setup manual_operations bootstrap_hosts sudo newcomer life
-    ordinary NEEDS hosts)
+    ordinary manual_monitoring manual_scripting NEEDS hosts)
 # Two build pgcm, and the writers of the third need both cores.
 set_tests_properties(live_manual_setup live_upgrade live_reboot PROPERTIES RUN_SERIAL TRUE)
 

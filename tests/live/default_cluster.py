@@ -44,6 +44,15 @@ class DefaultCluster(Scenario):
             until(lambda: f"{node.name} has all rows: {clients.lost(node)[:5]}", lambda: not clients.lost(node))
         self.assertEqual(overlap(clients.rows), 0, clients.story(began))
 
+    def replicate(self, sql):
+        self.primary.sql(sql)
+        lsn = self.primary.value("SELECT pg_current_wal_lsn()")
+        for node in self.standbys:
+            until("the replay", lambda: node.value(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'"))
+
+    def settings(self, *words):
+        return self.cluster.pgcm(self.primary, "settings", "--yes", *words, seconds=180)
+
     def findings(self, node):
         return self.cluster.pgcm(node, "config", "check", "--json", "--timeout", "20s").expect(0).json["findings"]
 

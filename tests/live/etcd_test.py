@@ -229,6 +229,12 @@ class Operation(EtcdScenario):
         # No etcdctl from here on: its logins would advance the index too.
         until(lambda: f"a new vote\n{self.primary.log()[-1500:]}", lambda: self.cluster.own_votes(self.primary)["etcd"])
 
+    def test_without_etcd_a_failover_is_impossible(self):
+        self.etcd.kill()
+        until("the alert", lambda: ("failover_impossible", self.primary.name) in self.alerts())
+        self.assertEqual(self.cluster.status()["guarantee"]["tolerated_failures"], 0)
+        self.etcd.start()
+
     def test_status_needs_no_particular_member(self):
         first = self.etcd.members[0]
         first.freeze()

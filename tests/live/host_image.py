@@ -22,7 +22,7 @@ chmod +x /usr/sbin/policy-rc.d
 apt-get update
 apt-get install -y --no-install-recommends -o DPkg::Options::=--force-unsafe-io \
     systemd-sysv dbus libpam-systemd sudo ifupdown iproute2 procps postgresql-15 curl cmake pgbackrest barman rsync \
-    pgbouncer haproxy patroni python3-etcd etcd-server etcd-client libyaml-cpp0.7
+    pgbouncer haproxy patroni python3-etcd etcd-server etcd-client libyaml-cpp0.7 cron jq
 systemctl disable pgbouncer haproxy patroni etcd
 pg_dropcluster 15 main
 apt-get clean

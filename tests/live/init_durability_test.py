@@ -46,7 +46,7 @@ class Async(Durability):
     durability, size = "async", 2
 
     def test_failover(self):
-        self.assert_guarantee("", "the latest commits can be lost; failover after about 10 s; a network partition")
+        self.assert_guarantee("", "the latest commits can be lost; failover after about 13 s; a network partition")
         finding, = self.findings(self.primary)
         self.assertIn("pgcm witness add NAME CONNINFO", finding["remedy"])
         new = self.fail_over()

@@ -18,7 +18,7 @@ STEADY = 450  # rows, of two clients: written for longer than a ttl, so that all
 # Every kind of cluster: how it is made. More connections, because those of clients that gave up waiting for a frozen
 # or waiting server stay; refused rows of the standbys' clients stay out of the logs.
 _common = {"partitionable": True, "lease": True,
-           "sets": {"max_connections": "100", "log_min_messages": "log", "fsync": "off"}}
+           "sets": {"max_connections": "100", "log_min_messages": "log"}}
 CLUSTERS = {
     "async": {**_common, "sync": False},
     "strict": {**_common, "toml": {"sync.mode": '"quorum"', "sync.count": "1", "sync.strict": "true"}},

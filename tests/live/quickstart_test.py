@@ -45,6 +45,7 @@ class Quickstart(KeepsLogs, unittest.TestCase):
         self.assertRegex(text, r"(?m)^== p2: pgcm join 127\.0\.\d+\.11:\d+$")
         before, after = text.split("== Killing the primary's server")
         self.assertRegex(before, r"quickstart +healthy +primary p1 ")
+        self.assertRegex(after, r"failover +p[23] is the primary, in place of p1")
         self.assertRegex(after, r"(?m)^  p1 +standby +accepting +2 ")
         self.assertRegex(after, r"Writes were refused for \d+ ms; rows acknowledged: [1-9]\d+\n")
 

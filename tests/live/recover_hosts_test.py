@@ -17,7 +17,10 @@ class RecoverHosts(Scenario):
         for node in (lost, old):
             node.machine.power_off()
 
+        until("the advice", lambda: "pgcm recover" in str(self.cluster.status(survivor)["alerts"]))
+        self.assertEqual(self.cluster.status(survivor)["guarantee"]["text"], "none while there is no primary")
         survivor.shell("cd /root && sudo pgcm recover --yes", seconds=150).expect(0)
+        self.assertIn("WARNING", survivor.shell("sudo pgcm status --plugin").expect(1).out)
         survivor.sql("CREATE TABLE after_recovery ()")
         self.assertEqual(survivor.shell("find /var/lib/pgcm -ignore_readdir_race -user root").expect(0).out, "")
         self.assertEqual(survivor.shell("systemctl show -P NRestarts pgcm-watch").out.strip(), "0")

@@ -81,7 +81,7 @@ class StandbySurvives(LostMajority):
             self.assertIn("pgcm recover", self.cluster.pgcm(survivor, *words).expect(5).err)
         line = " ".join([*self.invitation.split()[:-1], f"{survivor.host}:{survivor.port}"])
         self.assertIn("pgcm recover", self.cluster.join(namesake, line).expect(5).err)
-        self.assertIn("pgcm recover", str(self.cluster.status(survivor)["alerts"]))
+        self.assertIn("their hosts respond", str(self.cluster.status(survivor)["alerts"]))  # on loopback
         election = self.cluster.pgcm(survivor, "elect").expect(5).json
         self.assertEqual((election["winner"], election["reasons"][-1]["rule"]), (None, "lease_out_of_reach"))
 

@@ -23,15 +23,6 @@ class Settings(DefaultCluster):
         if self.cluster.version >= 15:
             self.replicate(f"GRANT ALTER SYSTEM ON PARAMETER {GRANTED} TO pgcm")
 
-    def replicate(self, sql):
-        self.primary.sql(sql)
-        lsn = self.primary.value("SELECT pg_current_wal_lsn()")
-        for node in self.standbys:
-            until("the replay", lambda: node.value(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'"))
-
-    def settings(self, *words):
-        return self.cluster.pgcm(self.primary, "settings", "--yes", *words, seconds=180)
-
     def assert_everywhere(self, name, value):
         self.assertEqual([node.value(f"SHOW {name}") for node in self.cluster], 3 * [value])
 

@@ -32,6 +32,13 @@ class SlowNetwork(Scenario):
         check = self.cluster.pgcm(self.primary, "config", "check", "--json").expect(0).json
         self.assertEqual([finding for finding in check["findings"] if finding["severity"] == "error"], [])
 
+    def test_recover_is_not_advised_for_working_hosts(self):
+        standby = next(node for node in self.cluster if node is not self.primary)
+        status = self.cluster.pgcm(standby, "status", "--json").json
+        self.assertGreater(max(loss["outage_ms"] for loss in status["guarantee"]["losses"]), 3000)
+        for node in self.cluster:
+            self.assertNotIn("pgcm recover", node.log(everything=True))
+
     def test_switchover(self):
         standby = next(node for node in self.cluster if node is not self.primary)
         with Clients(self.cluster, patience=30, finder=0, login_timeout=5) as clients:

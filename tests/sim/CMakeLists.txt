@@ -29,7 +29,7 @@ endif()
 # The same seeds in every run, so that the result depends on the code alone.
 math(EXPR sample "${worlds} / 20")
 pgcm_sim_test(fixed_usual default sim --worlds ${sample})
-foreach(kind adopted timers growing witnessed reconfigured defaults maintained etcd liveness)
+foreach(kind adopted timers growing witnessed reconfigured defaults maintained etcd liveness guaranteed)
     pgcm_sim_test(fixed_${kind} default sim --${kind} --worlds ${sample})
 endforeach()
 
@@ -42,6 +42,7 @@ pgcm_sim_test(growing_worlds random sim --growing --worlds ${growing})
 pgcm_sim_test(witnessed_worlds random sim --witnessed --worlds ${growing})
 pgcm_sim_test(reconfigured_worlds random sim --reconfigured --worlds ${growing})
 pgcm_sim_test(liveness_worlds random sim --liveness --worlds ${worlds})
+pgcm_sim_test(guaranteed_worlds random sim --guaranteed --worlds ${growing})
 pgcm_sim_test(etcd_worlds random sim --etcd --worlds ${worlds})
 pgcm_sim_test(maintained_worlds random sim --maintained --worlds ${growing})
 

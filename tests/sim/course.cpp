@@ -41,7 +41,7 @@ void World::begin() {
     replication();
     for (int i = 0; i < 2; ++i) client(i);
     for (const auto& fault : scenario.faults) schedule_fault(fault);
-    schedule.at(scenario.heals_at, [this] { heal(); });
+    if (!setting.loses) schedule.at(scenario.heals_at, [this] { heal(); });
 }
 
 void World::schedule_fault(const Fault& fault) {
@@ -69,6 +69,7 @@ void World::heal() {
 
 void World::run() {
     begin();
+    if (setting.loses) return check_guarantee();
     if (setting.liveness) return await_commits();
 
     // What PROTOCOL.md, "What is promised", says; and the time of a start, a rewind and a promotion.

@@ -1,5 +1,6 @@
 // What an agent sees of the servers and of its own host, with the time that takes.
 #include "agent.hpp"
+#include "failover/agent_reports.hpp"
 #include "failover/membership/change_checks.hpp"
 #include "observe.hpp"
 
@@ -42,9 +43,11 @@ void Agent::probe(std::size_t target) {
     const auto asked = now();
     const int to = static_cast<int>(target);
     const auto seen = std::make_shared<Observation>();
+    const auto remark =
+        failover::with_unreachable_witnesses(failover::with_protocol_version(failover_->remark()), view_);
     call(
         to,
-        [this, to, seen, remark = failover::with_protocol_version(failover_->remark())](Server& server) {
+        [this, to, seen, remark](Server& server) {
             const auto self = static_cast<std::size_t>(node_);
             if (!server.looks[self] && world_.host(to).crowded) return Came::rejected;
             server.looks[self] = true;

@@ -94,6 +94,7 @@ void World::strike(const Fault& fault) {
         case FaultKind::crowd: flag(&Host::crowded); break;
         case FaultKind::disk_full: flag(&Host::disk_full); break;
         case FaultKind::disk_stuck: flag(&Host::disk_stuck); break;
+        case FaultKind::stall_checkpointer: flag(&Host::checkpointer_stalls); break;
         case FaultKind::slow_disk: delay(&Host::disk_takes, 1500ms); break;
         case FaultKind::slow_stop: delay(&Host::stop_takes, 3s); break;
         case FaultKind::slow_start: delay(&Host::start_takes, 3s); break;

@@ -199,7 +199,8 @@ void Agent::promote(std::function<void(const Error*)> done) {
     const Time decided = world_.schedule.now();
     // Without votes the old primary's word is all that keeps two from serving: it is looked for once more.
     const bool by_word = world_.setting.quorum == Quorum::any && !world_.server(node_).words.empty();
-    const Time begun = written + world_.dice.between(0ms, world_.dice.chance(0.15) ? Time{2500ms} : Time{20ms});
+    const bool is_delayed = !world_.setting.loses && world_.dice.chance(0.15);  // a fault that no guarantee foresees
+    const Time begun = written + world_.dice.between(0ms, is_delayed ? Time{2500ms} : Time{20ms});
     // Those who wait for it began earlier to do so.
     const Time patience = std::min<Time>(failover::promotion_patience(failover_->policy()), 2s) - 100ms;
     if (begun > patience) world_.host(node_).promoted_late_at = decided;

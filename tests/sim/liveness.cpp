@@ -70,11 +70,15 @@ bool World::could_lose_commit() const {
     });
 }
 
-// Commits must go on for longer than a lease that is not renewed would last.
-void World::await_commits() {
+Time World::longest_recovery() const {
     const Time election = 2 * setting.ttl + setting.failover_after + 4 * setting.scan_period;
     const Time repairs = (nodes() - 1) * Time{setting.repair_takes};  // one at a time, and the first may be in vain
-    const Time bound = election + repairs + setting.primary_start_timeout + 2 * Policy{}.follow_check_after;
+    return election + repairs + setting.primary_start_timeout + 2 * Policy{}.follow_check_after;
+}
+
+// Commits must go on for longer than a lease that is not renewed would last.
+void World::await_commits() {
+    const Time bound = longest_recovery();
     const Time lasting = setting.ttl + 1s;
 
     const auto mended = [this] { return std::max(mended_at_, scenario.heals_at); };

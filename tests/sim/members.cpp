@@ -247,6 +247,13 @@ void World::advance(const Changing& change) {
     const bool reads_logins = std::holds_alternative<Machine::ReadWitnessLogins>(instruction);
     if (reads_logins && linked(c.host, c.node) && server(c.node).state == ServerState::up)
         c.machine->witness_logins(witness_logins[c.node]);
+    if (std::holds_alternative<Machine::TestCommit>(instruction)) {
+        const auto& primary = server(c.primary);
+        if (primary.life != c.life || !primary.writable() || !reaches(c.host, c.primary)) return finish(change);
+        if (primary.waits_by.empty())
+            return at_command(change, between_looks, [this](const Changing& it) { advance(it); });
+        c.machine->commit_waited();
+    }
     if (!reads_logins && !std::holds_alternative<Machine::Wait>(instruction)) return advance(change);
     at_command(change, between_looks, [this](const Changing& it) { advance(it); });
 }

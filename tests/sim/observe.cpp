@@ -124,7 +124,7 @@ View look_around(World& world, int node, const Members& members) {
         auto& server = world.server(i);
         const auto& there = world.host(i);
         Observation seen;
-        if (!there.on || there.paused > 0 || !world.linked(node, i) || !world.linked(i, node))
+        if (!world.reaches(node, i))
             seen.reach = Reach::silent;
         else if (server.state == ServerState::down)
             seen.reach = Reach::refused;
@@ -140,6 +140,7 @@ View look_around(World& world, int node, const Members& members) {
         seen.node = node_name(i);
         seen.host = seen.node.str();
         seen.asked_at = view.at;
+        if (i != node) seen.round_trip = world.setting.round_trip;
         (i < world.nodes() ? view.nodes : view.witnesses).push_back(std::move(seen));
     }
     return view;

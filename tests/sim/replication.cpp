@@ -58,6 +58,9 @@ void World::acknowledge(int node, Record row) {
 
 // Each walsender reads changed settings when it comes to it; one that sends much comes to it late.
 void World::heed_names(int node) {
+    if (server(node).waits_by.empty() && host(node).checkpointer_stalls)
+        return later(node, 100ms, [this, node] { heed_names(node); });
+
     const auto heed = [this, node, life = server(node).life, names = server(node).sync_names] {
         auto& s = server(node);
         if (s.life != life) return;

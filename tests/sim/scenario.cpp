@@ -341,6 +341,8 @@ Scenario draw_reconfigured(std::uint64_t seed) {
         draw_faults_of_change(scenario, dice, at);
         at += dice.between(4s, 10s);
     }
+    if (Dice own{seed ^ 0xC4EC}; s.strict_varies() && !s.strict && own.chance(0.2))
+        scenario.faults.push_back({0s, FaultKind::stall_checkpointer, 0, 0, own.between(3s, at)});
     std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
     scenario.heals_at = at + 2s;
     return scenario;
@@ -462,6 +464,35 @@ Scenario draw_liveness(std::uint64_t seed) {
     return scenario;
 }
 
+// Up to two defects that stay, and that have had the time to show. The repair after a failover may be in progress.
+Scenario draw_guaranteed(std::uint64_t seed) {
+    using K = FaultKind;
+    Dice dice{seed ^ 0x6A4A};
+    Scenario scenario;
+    scenario.seed = seed;
+    auto& s = scenario.setting = draw_liveness_setting(dice);
+    const int hosts = s.nodes + s.witnesses;
+    s.loses = dice.chance(0.7) ? the_primary : dice.below(hosts);
+    if (s.nodes > 2 && dice.chance(0.2)) draw_unpromotable(scenario);
+
+    const Time settled = 2500ms + s.ttl;
+    for (int defects = dice.below(3); defects > 0; --defects) {
+        const auto kind = pick(dice, std::vector{K::abandon, K::lose_agent, K::cut_both, K::cut_both, K::stall_stream});
+        const int other = dice.below(kind == K::abandon ? 4 : hosts);
+        scenario.faults.push_back({settled + Time{dice.between(0s, 1s)}, kind, dice.below(hosts), other, 1h});
+    }
+    scenario.heals_at = settled + 15s;
+    if (dice.chance(0.3)) {
+        const Fault outage{scenario.heals_at, K::crash_host, dice.chance(0.7) ? the_primary : dice.below(s.nodes), 0,
+                           dice.between(500ms, 8s)};
+        scenario.faults.push_back(outage);
+        const Time first_report = 200ms + s.probe_timeout + 2 * s.scan_period;  // of the agent after the boot
+        scenario.heals_at += outage.lasts + first_report + dice.between(0s, s.repair_takes + 2 * s.ttl);
+    }
+    std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
+    return scenario;
+}
+
 Scenario draw_calm(std::uint64_t seed) {
     using K = FaultKind;
     static const std::vector<K> bag{K::pause_host,    K::pause_agent, K::crash_agent, K::restart_agent, K::cut_both,
@@ -502,6 +533,7 @@ Scenario draw_calm(std::uint64_t seed) {
 Scenario draw(std::uint64_t seed, Worlds worlds) {
     if (worlds == Worlds::timers) return draw_without_lease(seed);
     if (worlds == Worlds::liveness) return draw_liveness(seed);
+    if (worlds == Worlds::guaranteed) return draw_guaranteed(seed);
     if (worlds == Worlds::calm) return draw_calm(seed);
     if (worlds == Worlds::growing) return draw_growing(seed);
     if (worlds == Worlds::witnessed) return draw_witnessed(seed);

@@ -48,6 +48,7 @@ enum class FaultKind {
     pgcm_follow,
     change_rules,          // pgcm config set, begun on `node`; `other` is a RuleChange
     kill_command,          // of the membership change in progress, which is run again after `lasts`
+    stall_checkpointer,    // commits do not begin to wait for the first synchronous_standby_names
     abandon,               // the host is never repaired; `other` is an Abandoned
     stall_stream,          // the replication connection of `node` stays open, but delivers nothing
     crash_postmaster,      // kill -9 of it alone; a busy backend stays
@@ -106,6 +107,8 @@ struct Setting {
     bool late_names = false;
     // A minority is abandoned, and clients must commit again with the others (liveness.cpp).
     bool liveness = false;
+    // A node or the_primary. Nothing heals: that host dies instead, if the guarantee allows it (guarantee.cpp).
+    std::optional<int> loses;
     milliseconds round_trip{0};          // between two hosts, beyond that of a local network
     milliseconds repair_takes{0};        // a rewind or a clone, at most; 0: less than any lease
     int wal_kept = 0;                    // records that a server keeps without a slot; 0: all
@@ -148,6 +151,7 @@ enum class Worlds {
     maintained,    // the same with a standby that is in maintenance or nofailover
     etcd,          // with the lease in etcd, also while that begins or ends
     liveness,      // a minority stays broken, while repairs are slow, WAL is recycled and links are long
+    guaranteed,    // defects stay, and a host dies that the guarantee says may fail
     calm,          // an hour with the default timings, and what every cluster must bear without a failover
 };
 Scenario draw(std::uint64_t seed, Worlds worlds = Worlds::usual);

@@ -18,6 +18,10 @@ char letter_of(int node) {
     return node == the_primary ? '*' : static_cast<char>('a' + node);
 }
 
+int number_of(const std::string& letter) {
+    return letter == "*" ? the_primary : letter[0] - 'a';
+}
+
 Time parse_seconds(const std::string& text) {
     return Time{static_cast<std::int64_t>(std::stod(text) * 1e9 + 0.5)};
 }
@@ -73,6 +77,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.reconfigured = from_name<Reconfigured>(value).value();
     else if (key == "liveness")
         s.liveness = value == "1";
+    else if (key == "loses")
+        s.loses = number_of(value);
     else if (key == "round_trip")
         s.round_trip = duration();
     else if (key == "repair")
@@ -94,7 +100,7 @@ Fault read_fault(std::istringstream& words, const std::string& line) {
     if (!(words >> at >> kind >> node >> other >> lasts)) throw std::runtime_error("words are missing in: " + line);
     const auto known = from_name<FaultKind>(kind);
     if (!known) throw std::runtime_error("no such fault: " + line);
-    return {parse_seconds(at), *known, node == "*" ? the_primary : node[0] - 'a', other[0] - 'a', parse_seconds(lasts)};
+    return {parse_seconds(at), *known, number_of(node), number_of(other), parse_seconds(lasts)};
 }
 
 }  // namespace
@@ -126,6 +132,7 @@ std::string write(const Scenario& scenario) {
     if (s.liveness)
         out << " liveness=1 round_trip=" << s.round_trip.count() << " repair=" << s.repair_takes.count()
             << " wal_kept=" << s.wal_kept << " suspect=" << s.suspect_after.count();
+    if (s.loses) out << " loses=" << letter_of(*s.loses);
     if (s.most_promotions) out << " most_promotions=" << *s.most_promotions;
     if (s.calm) out << " calm=1";
     out << "\n";

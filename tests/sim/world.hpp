@@ -64,6 +64,7 @@ struct Host {
     Time clock_stood_until{-1h};
     Time unnoticed_until{-1h};  // of the last one that the voters' clocks do not show
     bool disk_full = false, disk_stuck = false;
+    bool checkpointer_stalls = false;
     Time blind_at{-1h};                                       // when nobody could tell last what server runs there
     bool slow_link = false, crowded = false, forged = false;  // crowded: no slot is left, not even for replication
     Time promoted_late_at{-1h};  // when it was decided on a promotion that began only after the old primary's patience
@@ -238,6 +239,8 @@ class World {
     void abandon(int node, Abandoned how);
     void jam_server(FaultKind kind, int node);
     void await_commits();
+    Time longest_recovery() const;
+    void check_guarantee();
     bool could_lose_commit() const;
     void recycle_wal(int node);
     void pause_host(int host, bool clock_too, Time lasts);

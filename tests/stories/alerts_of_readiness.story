@@ -14,4 +14,5 @@ at 1s alerts: degraded
     warning  binary_replaced      b
     warning  agent_status_hidden  c
     warning  agent_missing        c
+    warning  failover_impossible  a  rule agent_missing, about c
     warning  hba_differs          b  line 1, only_on a

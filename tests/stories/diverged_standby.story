@@ -11,6 +11,7 @@ at 1s ask c: rejoin b
 at 1s ask d: nothing
     not_streaming_yet  b  since 1s
 at 1s alerts: degraded
-    critical  diverged       c  timeline 1, primary_timeline 2, lsn 0/5001
-    warning   sync_degraded  b  synchronous 0, wanted 1, names ''
-    warning   not_following  d  upstream b:5432
+    critical  diverged             c  timeline 1, primary_timeline 2, lsn 0/5001
+    warning   sync_degraded        b  synchronous 0, wanted 1, names ''
+    warning   not_following        d  upstream b:5432
+    warning   failover_impossible  b  rule older_than_last_seen, about c, timeline 1, last_timeline 2

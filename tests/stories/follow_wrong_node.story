@@ -18,10 +18,11 @@ at 14s ask c: follow b
 at 14s ask d: follow b
     follows_wrong_node  d  from elsewhere:5432, to b
 at 14s alerts c: degraded
-    warning  node_unreachable  a  reach refused, message 'Connection refused'
-    warning  sync_degraded     b  synchronous 0, wanted 1, names ''
-    warning  not_following     c  upstream a:5432
-    warning  not_following     d  upstream elsewhere:5432
+    warning  node_unreachable     a  reach refused, message 'Connection refused'
+    warning  sync_degraded        b  synchronous 0, wanted 1, names ''
+    warning  not_following        c  upstream a:5432
+    warning  not_following        d  upstream elsewhere:5432
+    warning  failover_impossible  b  rule not_accepting, about a, reach refused, message 'Connection refused'
 at 20s ask c: nothing
     not_streaming_yet  b  since 7s
 at 21s ask c: nothing

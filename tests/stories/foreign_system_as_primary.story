@@ -15,6 +15,7 @@ at 5s elect a: a stays
     -  b  not_standby     role primary
           system_differs  system_identifier 42, expected 7000000000000000001
 at 5s alerts a: degraded
-    critical  system_differs  b  system_identifier 42, expected 7000000000000000001
+    critical  system_differs       b  system_identifier 42, expected 7000000000000000001
     warning   no_standby
-    warning   sync_degraded   a  synchronous 0, wanted 1, names ''
+    warning   sync_degraded        a  synchronous 0, wanted 1, names ''
+    warning   failover_impossible  a  rule not_standby, about b, role primary

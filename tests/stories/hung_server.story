@@ -9,5 +9,6 @@ at 3s ask b: nothing
     local_process_runs  b  reach stalled, message 'no answer within the deadline'
 at 3s alerts a: degraded
     warning  no_standby
-    warning  sync_degraded     a  synchronous 0, wanted 1, names ''
-    warning  node_unreachable  b  reach stalled, message 'no answer within the deadline'
+    warning  sync_degraded        a  synchronous 0, wanted 1, names ''
+    warning  node_unreachable     b  reach stalled, message 'no answer within the deadline'
+    warning  failover_impossible  a  rule not_accepting, about b, reach stalled, message 'no answer within the deadline'

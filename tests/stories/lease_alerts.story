@@ -18,13 +18,16 @@ at 5s alerts a
 at 1s alerts a: healthy
 at 2s alerts a: degraded
     warning  witness_unreachable  w  reach refused, message 'Connection refused'
+    warning  failover_impossible  a  rule lease_out_of_reach, about b, within_reach 1, needed 2
 at 3s alerts a: degraded
-    critical  lease_no_majority       within_reach 1, voters 3, needed 2
+    critical  lease_no_majority       within_reach 1, voters 3, needed 2, hosts_respond yes
     warning   lease_stranger       b
     warning   witness_unreachable  w  reach refused, message 'Connection refused'
+    warning   failover_impossible  a  rule lease_out_of_reach, about b, within_reach 0, needed 2
 at 4s alerts a: degraded
     warning  primary_without_lease  a  votes 1, needed 2
     warning  lease_stranger         b
+    warning  failover_impossible    a  rule lease_out_of_reach, about b, within_reach 1, needed 2
 at 5s alerts a: degraded
     warning  primary_without_lease  a  votes 1, needed 2
     warning  lease_without_primary  b  votes 2, needed 2

@@ -10,5 +10,6 @@ at 1s ask a: nothing
     primary_healthy  a
     sync_right       a  names ''
 at 1s alerts a: healthy
+    notice  no_standby
 at 3s ask a: start a
     start_primary  a

@@ -127,7 +127,8 @@ Policy Player::policy_of(const Who& by) const {
 
 void Player::hear(Event& event) {
     auto& words = event.words;
-    for (const auto* kind : {"ask", "elect", "alerts", "promote", "follow", "demote", "switchover", "target"})
+    for (const auto* kind :
+         {"ask", "elect", "alerts", "promote", "follow", "demote", "switchover", "target", "without"})
         if (words.take_if(kind)) return question(event, kind);
     if (words.take_if("agent"))
         tell_agent(words);
@@ -150,7 +151,7 @@ void Player::question(Event& event, const std::string& kind) {
     auto& words = event.words;
     if (now_ == beginning) turn_of_everyone();
     const auto by = who(words);
-    const bool has_target = kind == "follow" || kind == "demote" || kind == "switchover";
+    const bool has_target = kind == "follow" || kind == "demote" || kind == "switchover" || kind == "without";
     const auto to = has_target ? words.name(words.take("the other node")) : NodeName{};
     auto view = look(by);
     const auto observation = [&](const std::string& name) -> Observation& {
@@ -187,6 +188,7 @@ std::string Player::answer(const std::string& kind, const View& view, const Poli
     }
     if (kind == "elect") return output::ending(failover::elect(view, state, policy));
     if (kind == "alerts") return tell(failover::assess(view, policy), view);
+    if (kind == "without") return tell(failover::outlook_without(to, view, policy));
     if (kind == "promote") return tell(failover::against_promotion(view, state, policy));
     if (kind == "follow") return tell(failover::against_follow(view, state, policy, to));
     if (kind == "switchover") return tell(failover::against_switchover(view, state, policy, to));

@@ -9,5 +9,6 @@ at 3s ask b: start b
     start_standby  b
 at 3s alerts b: degraded
     warning  no_standby
-    warning  sync_degraded     a  synchronous 0, wanted 1, names ''
-    warning  node_unreachable  b  reach refused, message 'Connection refused'
+    warning  sync_degraded        a  synchronous 0, wanted 1, names ''
+    warning  node_unreachable     b  reach refused, message 'Connection refused'
+    warning  failover_impossible  a  rule not_accepting, about b, reach refused, message 'Connection refused'

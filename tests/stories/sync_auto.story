@@ -29,8 +29,9 @@ at 8s ask a: set_sync_names a ''
     sync_changes     a  from '*', to ''
 at 8s alerts a: degraded
     warning  no_standby
-    warning  sync_degraded     a  synchronous 0, wanted 1, names '*'
-    warning  node_unreachable  b  reach refused, message 'Connection refused'
+    warning  sync_degraded        a  synchronous 0, wanted 1, names '*'
+    warning  node_unreachable     b  reach refused, message 'Connection refused'
+    warning  failover_impossible  a  rule not_accepting, about b, reach refused, message 'Connection refused'
 at 9s ask a: nothing
     primary_healthy  a
     sync_right       a  names ''

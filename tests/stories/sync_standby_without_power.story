@@ -17,5 +17,6 @@ at 8s ask a: set_sync_names a ''
     sync_changes     a  from '*', to ''
 at 8s alerts a: degraded
     warning  no_standby
-    warning  sync_degraded     a  synchronous 0, wanted 1, names '*'
-    warning  node_unreachable  b  reach silent, message 'timeout expired'
+    warning  sync_degraded        a  synchronous 0, wanted 1, names '*'
+    warning  node_unreachable     b  reach silent, message 'timeout expired'
+    warning  failover_impossible  a  rule not_accepting, about b, reach silent, message 'timeout expired'

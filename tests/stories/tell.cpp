@@ -17,6 +17,10 @@ std::string tell(const Reasons& against) {
     return (impossible ? "impossible\n" : "not without force\n") + output::ending(against);
 }
 
+std::string tell(const failover::LossOutlook& outlook) {
+    return outlook.primary ? outlook.primary->str() + " commits\n" : "writes stop\n" + output::ending(outlook.reasons);
+}
+
 std::string tell(const Alerts& alerts, const View& view) {
     std::vector<output::EndingRow> rows;
     for (const auto& alert : alerts)

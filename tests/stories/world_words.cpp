@@ -269,6 +269,12 @@ const KeyedWords& server_words() {
              planned = PlannedSummary{"id", parts.at(0), "alice", wall(1h), parts.size() > 1 ? parts.at(1) : ""};
              if (value == "none") planned.reset();
          }},
+        {"synchronous_commit",
+         [](Line& line, const std::string& value) {
+             line.node.truth.weak_durability = {{"synchronous_commit", value, ""}};
+         }},
+        {"unarchived",  // for how long
+         [](Line& line, const std::string& value) { line.node.truth.archive_stall = line.words.duration(value); }},
         {"says", [](Line& line, const std::string& value) { line.node.says = value; }},
         // A new client.
         {"meets", [](Line& line, const std::string& value) { line.node.truth.sqlstate = value; }},

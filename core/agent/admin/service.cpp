@@ -8,8 +8,10 @@
 
 #include "agent/admin/key.hpp"
 #include "agent/cipher.hpp"
+#include "agent/journal_timeline.hpp"
 #include "agent/reload.hpp"
 #include "os/files.hpp"
+#include "server/data_directory/test_start.hpp"
 #include "server/local_server.hpp"
 #include "server/operations.hpp"
 
@@ -64,6 +66,13 @@ void AdminService::read_status(const postgres::Table& result) {
 void AdminService::disconnect() {
     channel_.close();
     superuser_.close();
+}
+
+asio::awaitable<Result<void>> AdminService::run_as_superuser(std::string sql) {
+    const auto done = co_await superuser_.query(std::move(sql));
+    if (!channel_.is_open()) superuser_.close();
+    if (!done) co_return fail(done.error());
+    co_return Result<void>{};
 }
 
 asio::awaitable<bool> AdminService::serve(milliseconds duration) {
@@ -150,6 +159,8 @@ asio::awaitable<Result<std::string>> AdminService::execute(Fields request) {
     request.erase(request.begin());
     if (operation == "query") co_return co_await first_row(request[0]);
     if (operation == "test_logins") co_return co_await test_logins(request);
+    if (operation == "test_start") co_return co_await test_start(request);
+    if (operation == "timeline") co_return co_await packed_timeline(config_.state_dir, parse_time(request[0]));
     if (operation == "upgrade" && workers_ != nullptr) co_return co_await workers_->run_upgrade_order(request[0]);
 
     Result<void> done;
@@ -200,6 +211,28 @@ asio::awaitable<std::string> AdminService::test_logins(Fields nodes) {
         }
     }
     co_return pack(errors);
+}
+
+// Each change is "NAME=VALUE", or "NAME" to reset it. Returns one field: why they would keep the server from starting,
+// or nothing. An error that the server has without them must not block other changes.
+asio::awaitable<Result<std::string>> AdminService::test_start(Fields changes) {
+    server::SettingChanges parsed;
+    for (const auto& change : changes) {
+        const auto equals = change.find('=');
+        if (equals != std::string::npos)
+            parsed.set.emplace_back(change.substr(0, equals), change.substr(equals + 1));
+        else if (!change.empty())
+            parsed.reset.push_back(change);
+    }
+
+    const auto test = [server = config_.server, state_dir = config_.state_dir, parsed]() -> Result<std::string> {
+        const auto error = server::test_start(server, state_dir, parsed);
+        if (!error) return error;
+        if (!error->empty() && server::test_start(server, state_dir).value_or("") == *error)
+            return fail("it would not start without the change either: " + *error);
+        return pack({*error});
+    };
+    co_return co_await call_in_child(config_.server.run_as, test);
 }
 
 asio::awaitable<void> AdminService::catch_up() {

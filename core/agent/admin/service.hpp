@@ -31,6 +31,8 @@ class AdminService {
     // Serves a command for about that long, and returns true. Without one, applies missed changes.
     Task<bool> serve(milliseconds duration);
     void disconnect();
+    // For the agent's own statements.
+    Task<Result<void>> run_as_superuser(std::string sql);
 
   private:
     struct Status {
@@ -45,6 +47,7 @@ class AdminService {
     Task<Result<std::string>> execute(Fields request);
     Task<Result<std::string>> first_row(std::string sql);
     Task<std::string> test_logins(Fields nodes);
+    Task<Result<std::string>> test_start(Fields changes);
     Task<void> catch_up();
     Task<Result<void>> apply_deferred_settings();
     void warn(std::string_view operation, const Error& error);

@@ -42,6 +42,18 @@ void PoolerKeeper::start() {
     }
 }
 
+asio::awaitable<void> PoolerKeeper::tend_once(View view) {
+    route_ = failover::client_route(view, config_.policy);
+    if (!is_primary()) co_return;
+
+    for (const auto& configured : config_.poolers) {
+        auto& pooler = poolers_.emplace_back(executor_, config_, configured);
+        const auto outcome = co_await tend(pooler);
+        record(pooler, outcome);
+        if (!outcome) pooler.failing_since = clock_.now() - pooler_alert_delay;  // there is no second attempt
+    }
+}
+
 void PoolerKeeper::stop() {
     stopped_ = true;
     pause_.reset();

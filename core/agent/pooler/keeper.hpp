@@ -20,6 +20,8 @@ class PoolerKeeper {
     void start();
     void stop();
     void observe(const View& view);
+    // In place of start(), for `watch --once`. Only the primary's agent repoints then.
+    boost::asio::awaitable<void> tend_once(View view);
 
     // Before a planned stop of the local primary. Error: see PoolerPause::begin().
     boost::asio::awaitable<Result<void>> pause();

@@ -120,7 +120,13 @@ MembershipChange::Instruction MembershipChange::await_commits(const View& view, 
     const auto& primary = *view.find(request_.primary);
     if (const auto why = against_sync_names(primary, policy); !why.empty()) {
         waiting_.commits_end.reset();
+        waiting_.has_commit_waited = false;
         return wait_for(why, view.at);
+    }
+    // No commit waits before the checkpointer has read the first names (FACTS.md 61).
+    if (!waiting_.has_commit_waited) {
+        const auto timeout = wait_for("commits on " + primary.node.str() + " do not wait for a standby yet", view.at);
+        return std::holds_alternative<Error>(timeout) ? timeout : TestCommit{};
     }
     if (!waiting_.commits_end) {
         // The WAL senders load the new names later than the session that shows them.

@@ -26,8 +26,11 @@ class MembershipChange {
     struct ReadWitnessLogins {};
     struct DropSlot {};
     struct StepDone {};
+    // On the primary. Report with commit_waited() if a commit was seen to wait for a standby.
+    struct TestCommit {};
     // An Error ends the change, as does a Store that fails. The cluster is safe in that state.
-    using Instruction = std::variant<Wait, Store, RecordOnWitness, ReadWitnessLogins, DropSlot, StepDone, Error>;
+    using Instruction =
+        std::variant<Wait, Store, RecordOnWitness, ReadWitnessLogins, DropSlot, StepDone, TestCommit, Error>;
 
     explicit MembershipChange(ChangeRequest request);
 
@@ -39,6 +42,7 @@ class MembershipChange {
 
     void witness_recorded(const NodeName& witness) { recorded_[witness] = edition_; }
     void witness_logins(std::vector<NodeName> nodes) { logins_ = std::move(nodes); }
+    void commit_waited() { waiting_.has_commit_waited = true; }
 
   private:
     // Of the wait in progress.
@@ -47,6 +51,7 @@ class MembershipChange {
         std::optional<BootTime> clear_since;
         std::optional<Lsn> commits_end;
         std::vector<NodeName> witnesses_tried;
+        bool has_commit_waited = false;
     };
 
     Instruction store_when_safe(const View& view, const Policy& policy);

@@ -146,6 +146,7 @@ function told(document) {
   heard = Date.now();
   age = 0;
   show(at("cluster"), status.cluster);
+  show(at("guarantee"), status.guarantee?.text ?? "");
   alerts(status.alerts);
   rows(status.nodes);
   topology(at("picture"), status);

@@ -317,11 +317,19 @@ asio::awaitable<Result<std::string>> DataDirectory::log_tail() {
     return call({.as_ourselves = server_log_.empty()}, server::log_tail, server_log_.empty() ? own_log() : server_log_);
 }
 
-asio::awaitable<std::string> DataDirectory::server_error() {
+asio::awaitable<std::string> DataDirectory::search_logs(std::string (*find)(const std::string& log)) {
     const auto log = co_await log_tail();
-    if (auto error = last_server_error(log.value_or("")); !error.empty()) co_return error;
-    const auto collected = co_await call({}, error_in_collected_log, settings_.data_dir);
-    co_return collected.value_or("");
+    if (auto found = find(log.value_or("")); !found.empty()) co_return found;
+    const auto collected = co_await call({}, collected_log_tail, settings_.data_dir);
+    co_return find(collected.value_or(""));
+}
+
+asio::awaitable<std::string> DataDirectory::server_error() {
+    return search_logs(last_server_error);
+}
+
+asio::awaitable<std::string> DataDirectory::exit_error() {
+    return search_logs(server::exit_error);
 }
 
 }  // namespace pgcm::server

@@ -95,6 +95,7 @@ class DataDirectory {
     asio::awaitable<Result<std::string>> log_tail();
     // From the server's log, wherever that is (server_error.hpp). Empty: none was found.
     asio::awaitable<std::string> server_error();
+    asio::awaitable<std::string> exit_error();  // see server_error.hpp
 
     // Where the server's output goes when no log of its own is known.
     std::string own_log() const { return state_dir_ + "/server.log"; }
@@ -106,6 +107,7 @@ class DataDirectory {
     const Clock& clock() const { return clock_; }
 
   private:
+    asio::awaitable<std::string> search_logs(std::string (*find)(const std::string& log));
     struct How {
         bool as_ourselves = false;                 // rather than as the server's user
         bool claims = false;                       // the server's part of the state directory is made first

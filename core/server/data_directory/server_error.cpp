@@ -28,12 +28,24 @@ std::string last_server_error(const std::string& log) {
     return error;
 }
 
-std::string error_in_collected_log(const std::string& data_dir) {
+std::string exit_error(const std::string& log) {
+    const auto error = last_server_error(log);
+    if (error.empty()) return {};
+
+    const auto rest = log.substr(log.rfind(error.substr(0, error.find(" DETAIL:"))));
+    const auto has = [&rest](const char* text) { return rest.find(text) != std::string::npos; };
+    // An invalid configuration file ends the postmaster before it logs anything else.
+    const bool has_exited =
+        has("database system is shut down") || has("startup process (PID") || has("configuration file");
+    return has_exited && !has("shutdown request") && !has("ready to accept") ? error : "";
+}
+
+std::string collected_log_tail(const std::string& data_dir) {
     constexpr std::string_view plain_text = "stderr ";
     const auto files = read_file(data_dir + "/current_logfiles").value_or(std::nullopt).value_or("");
     if (!files.starts_with(plain_text)) return {};
     const auto path = files.substr(0, files.find_first_of("\r\n")).substr(plain_text.size());
-    return last_server_error(log_tail((std::filesystem::path{data_dir} / path).string()));
+    return log_tail((std::filesystem::path{data_dir} / path).string());
 }
 
 }  // namespace pgcm::server

@@ -8,7 +8,10 @@ namespace pgcm::server {
 // connections do not count. Empty: there is none.
 std::string last_server_error(const std::string& log);
 
-// The same of the file that the logging collector wrote last. Blocks.
-std::string error_in_collected_log(const std::string& data_dir);
+// The same, if the server has exited because of it: not after a shutdown request, a kill, or an error of one client.
+std::string exit_error(const std::string& log);
+
+// The end of the file that the logging collector wrote last. Blocks.
+std::string collected_log_tail(const std::string& data_dir);
 
 }  // namespace pgcm::server

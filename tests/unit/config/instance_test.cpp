@@ -38,16 +38,5 @@ TEST(Instance, IsKnownByItsStateDirectory) {
     EXPECT_EQ(instance_of(config), "");
 }
 
-TEST(Instance, HintsNameIt) {
-    const auto adapted = [](const std::string& hint) { return hint_for_instance(hint, "s", {"status", "remove"}); };
-    EXPECT_EQ(adapted("pgcm status; journalctl -u pgcm-watch"), "pgcm -I s status; journalctl -u pgcm-watch@s");
-    EXPECT_EQ(adapted("run `pgcm remove p3`, then: `pgcm status`"),
-              "run `pgcm -I s remove p3`, then: `pgcm -I s status`");
-    for (const auto* hint :
-         {"", "pgcm", "pgcm ", "see pgcm-watch(1)", "run pgcm as root", "start pgcm-watch@s", "pgcm, status"})
-        EXPECT_EQ(adapted(hint), hint);
-    EXPECT_EQ(hint_for_instance("pgcm status", "", {"status"}), "pgcm status");
-}
-
 }  // namespace
 }  // namespace pgcm::config

@@ -12,6 +12,7 @@ struct ChangeRun {
     Policy policy = request.current;
     View view = healthy_view(policy);
     bool witnesses_writable = true;
+    bool commits_wait = true;
 
     std::string after(nanoseconds time) {
         const auto now = view.at += time;
@@ -28,7 +29,11 @@ struct ChangeRun {
             if (witnesses_writable) machine.witness_recorded(record->witness);
             return record->witness.str() + "=" + to_string(record->edition);
         }
-        return std::array{"wait", "", "", "logins", "drop", "done"}[instruction.index()];
+        if (std::holds_alternative<MembershipChange::TestCommit>(instruction) && commits_wait) {
+            machine.commit_waited();
+            return after(0s);
+        }
+        return std::array{"wait", "", "", "logins", "drop", "done", "commit"}[instruction.index()];
     }
 
     // The instructions after each of these numbers of seconds.
@@ -125,6 +130,18 @@ TEST(MembersChange, activates_strict_when_a_standby_has_all_earlier_commits) {
     EXPECT_EQ(c.obstacle(), "1 nodes have the current membership, 2 are required");
     c.b().members = c.policy.members;
     EXPECT_EQ(c.run({0, 1}), "wait done");
+}
+
+TEST(MembersChange, activates_strict_only_after_a_commit_has_waited) {
+    ChangeRun c{change_of(cluster_of(0b111), cluster_of(0b111, 1))};
+    EXPECT_EQ(c.run({0, 0}), "target wait");
+    c.commits_wait = false;
+    EXPECT_EQ(c.run({0}), "wait");
+    c.a().synchronous_standby_names = "";
+    EXPECT_EQ(c.run({0}), "wait");
+    c.a().synchronous_standby_names = "ANY 1 (b, c)";
+    EXPECT_EQ(c.run({0, 5}), "commit commit");
+    EXPECT_TRUE(c.after(1h).ends_with("commits on a do not wait for a standby yet"));
 }
 
 TEST(MembersChange, waits_for_the_count_of_the_transition) {

@@ -1,5 +1,6 @@
 #include "failover/readiness.hpp"
 
+#include "failover/agent_reports.hpp"
 #include "failover/alerts.hpp"
 #include "failover/promises.hpp"
 #include "small_cluster.hpp"
@@ -8,6 +9,12 @@ namespace pgcm::failover {
 namespace {
 
 struct Readiness : testing::Test, SmallCluster {
+    Readiness() {
+        for (auto& node : view.nodes)
+            node.sessions = {agent_session(a().node), agent_session(b().node), agent_session(c().node)};
+        policy.mode = FailoverMode::manual;  // outlook_test.cpp has the failovers
+    }
+
     std::string alerts() const {
         std::string text;
         for (const auto& alert : assess_readiness(view, policy))
@@ -18,7 +25,7 @@ struct Readiness : testing::Test, SmallCluster {
 
 TEST_F(Readiness, MissingAgent) {
     EXPECT_EQ(alerts(), "");
-    c().sessions->clear();
+    for (auto& node : view.nodes) std::erase(*node.sessions, agent_session(c().node));
     EXPECT_EQ(alerts(), "agent_missing c;");
     EXPECT_EQ(std::ranges::count(assess(view, policy), AlertCode::agent_missing, &Alert::code), 1);
     stop(c());
@@ -58,7 +65,7 @@ TEST_F(Readiness, HostAlertsReachOtherHosts) {
         own.push_back({code, Severity::warning, {}, {}});
         EXPECT_EQ(is_host_alert(code), code != AlertCode::hook_failed);
     }
-    const auto message = with_host_alerts("rules", own);
+    const auto message = with_host_alerts("rules", own, view);
     EXPECT_EQ(message, "rules | alert=disk_full alert=wal_diverged");
     EXPECT_EQ(read_word(word_in(message), {}), Word{});
     a().rules = {{agent_session(b().node), message}, {agent_session(c().node), message}};
@@ -82,7 +89,7 @@ TEST_F(Readiness, OnlyRulesThatLockClientsOutMustBeEqual) {
 }
 
 TEST_F(Readiness, AFailedPoolerIsAnAlertOfTheHost) {
-    const auto message = with_host_alerts("rules", {{AlertCode::pooler_failed, Severity::warning, {}, {}}});
+    const auto message = with_host_alerts("rules", {{AlertCode::pooler_failed, Severity::warning, {}, {}}}, view);
     a().rules = {{agent_session(c().node), message}};
     EXPECT_EQ(alerts(), "pooler_failed c;");
 }
@@ -118,7 +125,7 @@ TEST_F(Readiness, AlertsOfAReload) {
     std::string names;
     for (const auto& [code, name] : enum_names<AlertCode>)
         if (is_caused_by_reload(code)) names += std::string(name) + " ";
-    EXPECT_EQ(names, "primary_without_lease configuration_differs agent_missing ");
+    EXPECT_EQ(names, "primary_without_lease configuration_differs agent_missing agent_cannot_connect ");
 }
 
 }  // namespace

@@ -18,6 +18,7 @@ struct Three {
     Three() {
         policy.quorum = Quorum::majority;
         policy.sync_mode = SyncMode::off;
+        policy.mode = FailoverMode::manual;  // outlook_test.cpp has the failovers
         for (const auto* name : {"a", "b", "w"}) {
             Observation voter;
             voter.node = called(name);
@@ -90,8 +91,10 @@ TEST(AssessVotes, TooFewToVote) {
     EXPECT_EQ(three.alerts(),
               "lease_no_majority critical\nno_standby warning\nnode_unreachable warning b\n"
               "witness_unreachable warning w");
-    EXPECT_EQ(three.facts(),
-              (Facts{{"within_reach", std::int64_t{1}}, {"voters", std::int64_t{3}}, {"needed", std::int64_t{2}}}));
+    EXPECT_EQ(three.facts(), (Facts{{"within_reach", std::int64_t{1}},
+                                    {"voters", std::int64_t{3}},
+                                    {"needed", std::int64_t{2}},
+                                    {"hosts_respond", true}}));
 }
 
 TEST(AssessVotes, StrangersLeaveNoVote) {

@@ -53,8 +53,19 @@ TEST_F(FleetRoutes, OnlyTheLoopHasAHealthCheck) {
     for (const auto* path : {"/primary", "/replica", "/health", "/events"})
         EXPECT_EQ(get(path, Peer::loopback).status, 404) << path;
     EXPECT_EQ(get("/liveness", Peer::remote).status, 200);
+    EXPECT_EQ(get("/heartbeat", Peer::remote).status, 200);
     now += 5s;
     EXPECT_EQ(get("/liveness", Peer::remote).status, 503);
+}
+
+TEST_F(FleetRoutes, EachPathHasItsFormat) {
+    EXPECT_NE(get("/status", Peer::loopback).body.find(R"("schema":"pgcm.clusters/1")"), std::string::npos);
+    EXPECT_TRUE(get("/metrics", Peer::loopback).body.starts_with("# HELP"));
+}
+
+TEST_F(FleetRoutes, APausedClusterIsNotHealthy) {
+    board.publish("b", {{}, {{AlertCode::paused, Severity::notice, {}, {}}}, Verdict::healthy}, start + 3s);
+    EXPECT_EQ(board.read(start).back().state(), ClusterState::paused);
 }
 
 TEST_F(FleetRoutes, NamesStayTextOnThePage) {

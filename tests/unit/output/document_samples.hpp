@@ -84,6 +84,11 @@ inline Observation full_standby() {
     node.idle_slots = {"pgcm_p3"};
     node.slots = {Slot{"barman", true, false, Lsn{9}, {}, "reserved", true, true}};
     node.max_replication_slots = 10;
+    node.weak_durability = {{"synchronous_commit", "off", "role app"}};
+    node.archive_stall = 5s;
+    node.timer_run = TimerRun{10s, "rules"};
+    node.status_capacity = 2048;
+    node.round_trip = 30ms;
     node.missing = {{"wal_receiver", "pg_monitor"}};
     return node;
 }
@@ -212,6 +217,7 @@ inline Policy full_policy() {
     policy.copies = {{name("p4"), 100, true, {{"p4", 5432}}, false, "berlin", false, name("p1"), 4h}};
     policy.sync_elsewhere = true;
     policy.members = Edition{4, 1};
+    policy.instance = "shop";
     policy.nodes[1].synchronous = false;
     policy.managed = false;
     policy.slot = "";

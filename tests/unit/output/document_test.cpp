@@ -24,7 +24,9 @@ using Json = nlohmann::ordered_json;
     [[maybe_unused]] const auto& [o1, o2, o3, o4, o5, o6, o7, o8, o9, o10, o11, o12, o13, o14, o15, o16, o17, o18, o19,
                                   o20, o21, o22, o23, o24, o25, o26, o27, o28, o29, o30, o31, o32, o33, o34, o35, o36,
                                   o37, o38, o39, o40, o41, o42, o43, o44, o45, o46, o47, o48, o49, o50, o51, o52, o53,
-                                  o54, o55, o56] = Observation{};
+                                  o54, o55, o56, o57, o58, o59, o60, o61] = Observation{};
+    [[maybe_unused]] const auto& [setting, value, scope] = WeakDurability{};
+    [[maybe_unused]] const auto& [age, status] = TimerRun{};
     [[maybe_unused]] const auto& [w1, w2, w3, w4, w5, w6] = WalReceiver{};
     [[maybe_unused]] const auto& [r1, r2, r3, r4, r5, r6, r7] = Replica{};
     [[maybe_unused]] const auto& [l1, l2, l3, l4, l5, l6, l7, l8] = Slot{};
@@ -34,7 +36,7 @@ using Json = nlohmann::ordered_json;
                                   s37, s38, s39, s40, s41, s42, s43, s44, s45, s46, s47, s48, s49, s50, s51, s52, s53,
                                   s54] = State{};
     [[maybe_unused]] const auto& [p1, p2, p3, p4, p5, p6, p7, p8, p9, p10, p11, p12, p13, p14, p15, p16, p17, p18, p19,
-                                  p20, p21, p22, p23, p24, p25, p26, p27, p28, p29] = Policy{};
+                                  p20, p21, p22, p23, p24, p25, p26, p27, p28, p29, p30] = Policy{};
     [[maybe_unused]] const auto& [n1, n2, n3, n4, n5, n6, n7, n8, n9, n10] = NodePolicy{};
     [[maybe_unused]] const auto& [d1, d2, d3, d4, d5, d6, d7, d8] = Decision{};
     [[maybe_unused]] const auto& [j1, j2, j3, j4, j5, j6, j7, j8, j9, j10, j11, j12, j13, j14, j15, j16, j17, j18] =

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "../failover/watched_cluster.hpp"
+
 namespace pgcm::output {
 namespace {
 
@@ -18,7 +20,7 @@ Policy strict_policy(int nodes, int count = 1) {
 
 TEST(Guarantee, counts_the_failures_that_strict_mode_tolerates) {
     EXPECT_EQ(guarantee_of(strict_policy(3), 15).text,
-              "any 1 of 3 nodes may fail; no acknowledged commit is lost; failover after about 500 ms");
+              "any 1 of 3 nodes may fail; no acknowledged commit is lost; failover after about 850 ms");
     for (const auto& [nodes, count, tolerated] :
          {std::array{1, 1, 0}, {3, 2, 0}, {4, 2, 1}, {5, 1, 1}, {5, 2, 2}, {5, 3, 1}})
         EXPECT_EQ(guarantee_of(strict_policy(nodes, count), 15).tolerated_failures, tolerated) << nodes << " " << count;
@@ -36,7 +38,7 @@ TEST(Guarantee, of_two_nodes_depends_on_a_witness) {
     EXPECT_EQ(guarantee_of(policy, 15).tolerated_failures, 0) << "a witness confirms no commit";
     policy.sync_strict = false;
     EXPECT_EQ(guarantee_of(policy, 15).text,
-              "any 1 of 3 voters may fail; commits can be lost if a standby fails too; failover after about 7.0 s");
+              "any 1 of 3 voters may fail; commits can be lost if a standby fails too; failover after about 9.3 s");
     policy.witnesses.clear();
     policy.quorum = Quorum::any;
     EXPECT_TRUE(guarantee_of(policy, 15).text.ends_with("a network partition can leave two primaries"));
@@ -51,18 +53,35 @@ TEST(Guarantee, is_weaker_for_postgresql_12_manual_mode_and_unmanaged_names) {
     EXPECT_FALSE(guarantee_of(policy, 15).lossless);
 }
 
-TEST(Guarantee, needs_a_primary_that_waits) {
-    View view;
-    auto& primary = view.nodes.emplace_back();
-    primary.reach = Reach::accepting;
-    primary.role = Role::primary;
-    for (const auto& [names, lossless] : {std::pair{"", false}, {"*", false}, {R"(ANY 1 ("2", "3"))", true}}) {
-        primary.synchronous_standby_names = names;
-        EXPECT_EQ(guarantee_of(strict_policy(3), view).lossless, lossless) << names;
+struct PresentGuarantee : testing::Test, failover::WatchedCluster {
+    Guarantee now() const { return guarantee_of(policy, view); }
+};
+
+TEST_F(PresentGuarantee, needs_a_primary_that_waits) {
+    for (const auto& [names, lossless] : {std::pair{"", false}, {"*", false}, {"ANY 1 (b, c)", true}}) {
+        a().synchronous_standby_names = names;
+        EXPECT_EQ(now().lossless, lossless) << names;
     }
-    EXPECT_TRUE(guarantee_of(strict_policy(3), view).text.ends_with("500 ms"));
-    view.nodes.emplace_back().reach = Reach::silent;
-    EXPECT_TRUE(guarantee_of(strict_policy(3), view).text.ends_with("500 ms; unreachable already: 1"));
+    c().weak_durability = {{"fsync", "off", ""}};
+    EXPECT_EQ(now().text,
+              "any 1 of 3 nodes may fail; commits can be lost, because fsync is off on c; failover after about 850 ms");
+    EXPECT_FALSE(now().lossless);
+}
+
+TEST_F(PresentGuarantee, needs_all_agents_to_be_strict) {
+    a().rules[agent_session(c().node)] = failover::rules_of(failover::cluster_of(0b111));
+    EXPECT_FALSE(now().lossless);
+}
+
+TEST_F(PresentGuarantee, shrinks_with_each_loss) {
+    lose(c());
+    EXPECT_EQ(now().text,
+              "writes can stop if a or b fails; no acknowledged commit is lost; no failover to rely on; "
+              "unreachable already: 1");
+    EXPECT_EQ(now().tolerated_failures, 0);
+    EXPECT_FALSE(now().failover_after);
+    lose(a());
+    EXPECT_EQ(now().text, "none while there is no primary");
 }
 
 }  // namespace

@@ -138,6 +138,11 @@ const CheckResults all{
     {FindingCode::track_activities_off, Severity::warning, a, {{"role", "pgcm"}, {"database", "pgcm"}}},
     {FindingCode::query_size_low, Severity::warning, a, {{"value", std::int64_t{100}}}},
     {FindingCode::wait_events_off, Severity::critical, a, {{"file", "/etc/x.conf"}}},
+    {FindingCode::start_would_fail, Severity::critical, a, {{"message", "FATAL: could not access file \"x\""}}},
+    {FindingCode::certificate_expires,
+     Severity::warning,
+     a,
+     {{"file", "/etc/x.crt"}, {"left_ms", std::int64_t{86400000}}}},
 };
 
 std::vector<Finding> told_all() {

@@ -1,0 +1,156 @@
+#include "agent/node_checker.hpp"
+
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/co_spawn.hpp>
+
+#include "agent/child_call.hpp"
+#include "config/subcommands.hpp"
+#include "failover/decide.hpp"
+#include "preflight/checkup.hpp"
+#include "preflight/findings.hpp"
+
+namespace pgcm::agent {
+namespace {
+
+// No check competes with a failover, or sees a change that is half made.
+constexpr milliseconds steady_period = 3s;
+constexpr milliseconds check_period = 30s, recheck_period = 5s;
+// A test start costs as much processor time as the agent needs in half a minute. A reload of the server causes one too.
+constexpr milliseconds host_audit_period = 5min, host_recheck_period = 15s;
+constexpr milliseconds log_check_period = 2s;
+
+// The view has alerts of its own for these.
+bool is_visible_to_probes(FindingCode code) {
+    using enum FindingCode;
+    return code == unreachable || code == system_differs || code == standby_setting_low || code == sync_count_high ||
+           code == fsync_off;
+}
+
+// A server that is down, starts or stops has refused nobody.
+bool is_refusal(const CheckResult& result, const View& view) {
+    const auto has = [&](std::string_view sqlstate) {
+        return std::ranges::count(result.facts, Fact{"sqlstate", std::string{sqlstate}}) > 0;
+    };
+    return !has(failover::cannot_connect_now) && view.find(*result.node)->reach == Reach::accepting;
+}
+
+bool deserves_alert(const CheckResult& result, const View& view) {
+    if (result.code == FindingCode::replication_refused) return is_refusal(result, view);
+    if (result.node != view.local || is_visible_to_probes(result.code)) return false;
+    return result.severity == Severity::critical || result.code == FindingCode::certificate_expires;
+}
+
+Alert alert_for(const CheckResult& result, const NodeName& local) {
+    const auto alert = [&](AlertCode code, std::string message) {
+        return Alert{code, Severity::warning, local, {{"message", std::move(message)}}};
+    };
+    const auto what = preflight::told(result).what;
+    switch (result.code) {
+        case FindingCode::replication_refused:
+            return alert(AlertCode::replication_refused, result.node->str() + ": " + what);
+        case FindingCode::certificate_expires: return alert(AlertCode::certificate_expires, what);
+        case FindingCode::start_would_fail:
+            return {AlertCode::start_would_fail, Severity::warning, local, result.facts};
+        default: return alert(AlertCode::check_failed, what + " (" + std::string{name_of(result.code)} + ")");
+    }
+}
+
+}  // namespace
+
+NodeChecker::NodeChecker(asio::any_io_executor executor, const config::Config& config, const Clock& clock,
+                         monitor::Observer& observer, server::DataDirectory& data)
+    : executor_(std::move(executor)),
+      config_(config),
+      clock_(clock),
+      observer_(observer),
+      data_(data),
+      steady_since_(clock.now()) {}
+
+void NodeChecker::observe(const View& view, bool is_operation_running) {
+    const auto reach = view.local_node()->reach;
+    const bool is_up = reach == Reach::accepting;
+    if (!is_up) down_at_ = view.at;
+    if (!is_up || is_operation_running || primaries(view, cluster_system(view)).size() != 1) steady_since_ = view.at;
+    // A standby may accept connections for a moment before its replay fails again.
+    if (view.at >= down_at_ + steady_period) exit_error_.clear();
+    if (running_ || stopped_) return;
+
+    if (reach == Reach::refused && view.at >= log_due_at_) return start(find_exit_error());
+    if (view.at < steady_since_ + steady_period) return;
+
+    const auto loaded = observer_.prober().configuration_time(*config_.local);
+    const bool was_reloaded = std::exchange(configuration_time_, loaded) != loaded;
+    if (was_reloaded) host_.reset();
+    if (was_reloaded || view.at >= due_at_) start(check_node(view));
+}
+
+void NodeChecker::start(asio::awaitable<void> check) {
+    running_ = true;
+    const auto ended = [this](const std::exception_ptr& bug) {
+        running_ = false;
+        if (bug && !stopped_) std::rethrow_exception(bug);
+    };
+    asio::co_spawn(executor_, std::move(check), asio::bind_cancellation_slot(cancel_.slot(), ended));
+}
+
+void NodeChecker::stop() {
+    stopped_ = true;
+    if (running_) cancel_.emit(asio::cancellation_type::terminal);
+}
+
+asio::awaitable<void> NodeChecker::check_node(View view) {
+    const bool has_problem = !suspected_.empty() || !of_files_.empty();
+    if (view.at >= host_checked_at_ + (has_problem ? host_recheck_period : host_audit_period)) host_.reset();
+    if (!host_) {
+        host_checked_at_ = view.at;
+        co_await check_files();
+    }
+
+    auto results = co_await preflight::check_local_node(config_, clock_, observer_.resolver(), view, host_);
+    const auto after = observer_.view();
+    std::erase_if(results, [&](const CheckResult& result) { return !deserves_alert(result, after); });
+
+    // Another node may be about to admit this one, so its refusal counts only the second time.
+    of_node_.clear();
+    for (const auto& result : results) {
+        const auto is_same = [&](const CheckResult& old) { return old.code == result.code && old.node == result.node; };
+        if (result.node == config_.local || std::ranges::any_of(suspected_, is_same))
+            of_node_.push_back(alert_for(result, *config_.local));
+    }
+    suspected_ = std::move(results);
+    due_at_ = clock_.now() + (suspected_.empty() && of_files_.empty() ? check_period : recheck_period);
+}
+
+// The programs and files that the configuration names.
+asio::awaitable<void> NodeChecker::check_files() {
+    const auto check = [this]() -> Result<std::string> {
+        for (const auto& finding : config::check(config_))
+            if (finding.severity == Severity::critical) return finding.subject + ": " + finding.what;
+        return "";
+    };
+    const auto problem = co_await call_in_child("", check);
+    of_files_.clear();
+    if (problem && !problem->empty())
+        of_files_.push_back({AlertCode::check_failed, Severity::warning, config_.local, {{"message", *problem}}});
+}
+
+// The agent keeps starting the server, so the log may end before the next error.
+asio::awaitable<void> NodeChecker::find_exit_error() {
+    log_due_at_ = clock_.now() + log_check_period;
+    auto error = co_await data_.exit_error();
+    if (!error.empty()) exit_error_ = std::move(error);
+}
+
+Alerts NodeChecker::alerts() const {
+    Alerts alerts;
+    if (!exit_error_.empty())
+        alerts.push_back({AlertCode::server_exited, Severity::warning, config_.local, {{"message", exit_error_}}});
+
+    // One for each code, as the status message has.
+    for (const auto* group : {&of_node_, &of_files_})
+        for (const auto& alert : *group)
+            if (std::ranges::count(alerts, alert.code, &Alert::code) == 0) alerts.push_back(alert);
+    return alerts;
+}
+
+}  // namespace pgcm::agent

@@ -1,0 +1,46 @@
+#pragma once
+// Runs the checks of `pgcm config check` on the agent's own node, and keeps what would make the next start, failover or
+// rejoin fail as alerts. While the server is down, it finds out why.
+#include <boost/asio/cancellation_signal.hpp>
+
+#include "model/finding.hpp"
+#include "model/server_audit.hpp"
+#include "monitor/observer.hpp"
+#include "server/data_directory/data_directory_child.hpp"
+
+namespace pgcm::agent {
+
+class NodeChecker {
+  public:
+    // The references outlive it.
+    NodeChecker(boost::asio::any_io_executor executor, const config::Config& config, const Clock& clock,
+                monitor::Observer& observer, server::DataDirectory& data);
+
+    // To be called with each view. Begins a check if one is due, and returns at once.
+    void observe(const View& view, bool is_operation_running);
+    void stop();
+    Alerts alerts() const;
+
+  private:
+    void start(boost::asio::awaitable<void> check);
+    boost::asio::awaitable<void> check_node(View view);
+    boost::asio::awaitable<void> check_files();
+    boost::asio::awaitable<void> find_exit_error();
+
+    boost::asio::any_io_executor executor_;
+    const config::Config& config_;
+    const Clock& clock_;
+    monitor::Observer& observer_;
+    server::DataDirectory& data_;
+    boost::asio::cancellation_signal cancel_;
+    bool running_ = false, stopped_ = false;
+
+    BootTime steady_since_, due_at_{}, host_checked_at_{}, log_due_at_{}, down_at_{};
+    std::string configuration_time_;  // of the server, at the last check
+    std::optional<HostAudit> host_;
+    CheckResults suspected_;  // by the last check
+    Alerts of_node_, of_files_;
+    std::string exit_error_;
+};
+
+}  // namespace pgcm::agent

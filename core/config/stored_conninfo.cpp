@@ -1,0 +1,168 @@
+#include "config/stored_conninfo.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "config/values.hpp"
+
+namespace pgcm::config {
+namespace {
+
+constexpr std::string_view default_role = "pgcm";
+
+// Not among them: options, which can load a library; service and the like, which bring in other keywords; replication.
+constexpr auto harmless_keywords = std::to_array<std::string_view>({
+    "application_name",
+    "channel_binding",
+    "connect_timeout",
+    "dbname",
+    "fallback_application_name",
+    "gssencmode",
+    "host",
+    "hostaddr",
+    "keepalives",
+    "keepalives_count",
+    "keepalives_idle",
+    "keepalives_interval",
+    "krbsrvname",
+    "passfile",
+    "port",
+    "require_auth",
+    "requirepeer",
+    "ssl_max_protocol_version",
+    "ssl_min_protocol_version",
+    "sslcert",
+    "sslcertmode",
+    "sslcompression",
+    "sslcrl",
+    "sslcrldir",
+    "sslkey",
+    "sslmode",
+    "sslnegotiation",
+    "sslrootcert",
+    "sslsni",
+    "target_session_attrs",
+    "tcp_user_timeout",
+    "user",  // see ConninfoFilter::restrict_role()
+});
+
+bool is_harmless(const std::string& keyword, const std::string& value) {
+    // libpq loads the OpenSSL engine of sslkey=ENGINE:KEY, and PostgreSQL's tools expand a dbname like a conninfo.
+    if (keyword == "sslkey" && value.find(':', 2) != std::string::npos) return false;
+    if (keyword == "dbname" && (value.find('=') != std::string::npos || value.find("://") != std::string::npos))
+        return false;
+    return std::ranges::count(harmless_keywords, keyword) > 0;
+}
+
+// Peer authentication would admit the agent's system user there, who is a superuser.
+bool may_use_socket(const Conninfo& conninfo) {
+    return std::ranges::any_of(conninfo.addresses(), [](const Address& address) {
+        return address.host.empty() || address.host.starts_with('/') || address.host.starts_with('@');
+    });
+}
+
+class ConninfoFilter {
+  public:
+    explicit ConninfoFilter(const Config& file) : file_(file) {
+        for (const auto& node : file.nodes) {
+            trusted_.push_back(node.conninfo);
+            trusted_.push_back(local_reach(node));
+        }
+        for (const auto& witness : file.witnesses) trusted_.push_back(witness.conninfo);
+        for (const auto& pooler : file.poolers) trusted_.push_back(pooler.conninfo);
+    }
+
+    void restrict_node(Node& node) {
+        restrict_keywords("node.conninfo", node.name, node.conninfo);
+        restrict_role("node.conninfo", node.name, node.conninfo);
+        if (!node.local_conninfo) return;
+
+        restrict_keywords("node.local_conninfo", node.name, *node.local_conninfo);
+        if (node.local_conninfo->get("user")) restrict_role("node.local_conninfo", node.name, *node.local_conninfo);
+    }
+
+    // A witness is another server, with roles of its own.
+    void restrict_witness(Witness& witness) {
+        restrict_keywords("witness.conninfo", witness.name, witness.conninfo);
+        const bool is_in_file = std::ranges::any_of(trusted_, [&](const Conninfo& known) {
+            return known.addresses() == witness.conninfo.addresses() &&
+                   known.get("user") == witness.conninfo.get("user");
+        });
+        if (!is_in_file && may_use_socket(witness.conninfo))
+            restrict_role("witness.conninfo", witness.name, witness.conninfo);
+    }
+
+    void restrict_keywords(const std::string& key, const NodeName& member, Conninfo& conninfo) {
+        const auto pairs = conninfo.pairs();
+        for (const auto& pair : pairs) {
+            const auto has_pair = [&](const Conninfo& known) { return known.get(pair.first) == pair.second; };
+            if (is_harmless(pair.first, pair.second) || std::ranges::any_of(trusted_, has_pair)) continue;
+            conninfo.set(pair.first, "");
+            record(key, member, pair.first);
+        }
+    }
+
+    std::vector<Override> removed() && { return std::move(removed_); }
+
+  private:
+    // Without a role libpq takes the name of the system user.
+    void restrict_role(const std::string& key, const NodeName& member, Conninfo& conninfo) {
+        const auto role = conninfo.get("user");
+        const auto has_role = [&](const Node& node) {
+            return node.conninfo.get("user") == role || local_reach(node).get("user") == role;
+        };
+        if (role == default_role || std::ranges::any_of(file_.nodes, has_role)) return;
+
+        conninfo.set("user", file_.nodes.empty() ? std::string{default_role}
+                                                 : file_.nodes.front().conninfo.get("user").value_or(""));
+        record(key, member, "user");
+    }
+
+    void record(const std::string& key, const NodeName& member, const std::string& keyword) {
+        removed_.push_back(
+            {key, fmt::format("the membership may not set {} for {}", keyword, toml_string(member.str())),
+             fmt::format("to allow it, add the same {} to a conninfo in pgcm.toml on every host", keyword)});
+    }
+
+    const Config& file_;
+    std::vector<Conninfo> trusted_;
+    std::vector<Override> removed_;
+};
+
+void copy_credentials(const Conninfo& from, Conninfo& to) {
+    for (const auto* keyword : {"password", "passfile"}) to.set(keyword, from.get(keyword).value_or(""));
+    for (const auto* keyword : {"sslcert", "sslkey", "sslpassword", "sslrootcert"})
+        if (const auto value = from.get(keyword)) to.set(keyword, *value);
+}
+
+}  // namespace
+
+std::vector<Override> restrict_stored_conninfos(Config& config, const Config& file) {
+    ConninfoFilter filter{file};
+    for (auto& node : config.nodes) filter.restrict_node(node);
+    for (auto& witness : config.witnesses) filter.restrict_witness(witness);
+    for (auto& pooler : config.poolers) filter.restrict_keywords("pooler.conninfo", pooler.name, pooler.conninfo);
+    return std::move(filter).removed();
+}
+
+Witness restricted_witness(Witness witness, const Config& file) {
+    ConninfoFilter{file}.restrict_witness(witness);
+    return witness;
+}
+
+// All nodes have the same roles, so the first one's credentials serve for a node that has joined since.
+void use_credentials_of(const Config& file, Config& config) {
+    if (file.nodes.empty()) return;
+    for (auto& node : config.nodes) {
+        const auto* written = file.find(node.name);
+        copy_credentials((written != nullptr ? *written : file.nodes.front()).conninfo, node.conninfo);
+    }
+    for (auto& witness : config.witnesses) {
+        const auto written = std::ranges::find(file.witnesses, witness.name, &Witness::name);
+        if (written != file.witnesses.end()) copy_credentials(written->conninfo, witness.conninfo);
+    }
+}
+
+}  // namespace pgcm::config

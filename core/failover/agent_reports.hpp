@@ -1,0 +1,24 @@
+#pragma once
+// What a view shows of the agents: whether they run, where they can log in, and the alerts that only they can see.
+#include "model/alert.hpp"
+#include "model/view.hpp"
+
+namespace pgcm::failover {
+
+// It is connected to some node, or a timer has run it lately. Also if the view has no sessions to tell by.
+bool has_agent(const Observation& node, const View& view, const Policy& policy);
+// A cluster that files configure and that uses no lease may only be monitored.
+bool expects_agents(const View& view, const Policy& policy);
+// Whether the agent of `node` is logged in to that server or witness, which accepts connections from here.
+bool is_logged_in(const Observation& node, const Observation& voter, const View& view);
+
+// Each appends to an agent's status message; older agents ignore that.
+std::string with_unreachable_witnesses(std::string message, const View& view);
+// The alerts' messages are cut to what the servers of the view can show.
+std::string with_host_alerts(std::string message, const Alerts& alerts, const View& view);
+
+bool is_host_alert(AlertCode code);
+// Those in the status message of that node's agent.
+Alerts host_alerts_of(const Observation& node, const View& view);
+
+}  // namespace pgcm::failover

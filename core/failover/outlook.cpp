@@ -1,0 +1,293 @@
+#include "failover/outlook.hpp"
+
+#include <algorithm>
+
+#include "failover/agent_reports.hpp"
+#include "failover/elect.hpp"
+#include "failover/promises.hpp"
+#include "failover/stuck_server.hpp"
+#include "failover/sync_names.hpp"
+#include "model/sync_set.hpp"
+
+namespace pgcm::failover {
+namespace {
+
+// Fitted to tests/bench/network.
+constexpr milliseconds promotion_time = 350ms;
+constexpr int round_trips_per_failover = 20;
+
+bool share_address(const Observation& one, const Observation& other) {
+    return one.node == other.node || (!one.host.empty() && one.host == other.host && one.port == other.port);
+}
+
+bool receives_wal(const Observation& standby, const Observation& primary, const View& view, const Policy& policy) {
+    return streams(standby, primary, policy) && !is_stream_stalled(standby, primary, view);
+}
+
+bool can_replicate(const Observation& node, const View& view) {
+    return std::ranges::count(host_alerts_of(node, view), AlertCode::replication_refused, &Alert::code) == 0;
+}
+
+// It could not do its part in a failover.
+bool is_impaired(const Observation& voter, const Observation& primary, const View& view, const Policy& policy) {
+    if (voter.reach != Reach::accepting) return true;
+    if (std::ranges::count(policy.nodes, voter.node, &NodePolicy::name) == 0) return false;
+
+    const auto misses = [&](const Observation* other) {
+        return other->reach == Reach::accepting && !is_logged_in(voter, *other, view);
+    };
+    const bool follows = &voter == &primary || receives_wal(voter, primary, view, policy);
+    return !follows || std::ranges::any_of(view.voters(), misses) || !can_replicate(voter, view);
+}
+
+class LossAnalysis {
+  public:
+    LossAnalysis(const Observation& lost, const Observation& primary, const View& view, const Policy& policy)
+        : lost_(lost), primary_(primary), view_(view), policy_(policy), outlook_{lost.node} {}
+
+    LossOutlook run() && {
+        if (survives(primary_))
+            keep_primary();
+        else
+            replace_primary();
+        if (outlook_.reasons.empty()) return std::move(outlook_);
+
+        outlook_.primary.reset();
+        outlook_.outage.reset();
+        return std::move(outlook_);
+    }
+
+  private:
+    bool survives(const Observation& server) const { return !share_address(server, lost_); }
+
+    bool is_streaming_standby(const Observation& node) const {
+        return survives(node) && accepts_as(Role::standby, node) && receives_wal(node, primary_, view_, policy_);
+    }
+
+    // Records an obstacle if fewer than `needed` of the servers qualify.
+    template <class Qualifies>
+    void require(Rule rule, const Observation& node, const std::vector<const Observation*>& servers,
+                 std::int64_t needed, Qualifies qualifies) {
+        const auto found = std::ranges::count_if(
+            servers, [&](const Observation* server) { return survives(*server) && qualifies(*server); });
+        const auto* key = rule == Rule::standbys_missing ? "in_hand" : "within_reach";
+        if (found < needed) outlook_.reasons.push_back({rule, node.node, {{key, found}, {"needed", needed}}});
+    }
+
+    std::vector<const Observation*> nodes() const {
+        std::vector<const Observation*> all;
+        for (const auto& node : view_.nodes) all.push_back(&node);
+        return all;
+    }
+
+    // --- a standby or a witness is lost
+
+    void keep_primary() {
+        outlook_.primary = primary_.node;
+        outlook_.outage = 0ms;
+        if (policy_.quorum == Quorum::majority)
+            require(Rule::lease_out_of_reach, primary_, view_.voters(), majority_of(policy_.voters()),
+                    [&](const Observation& voter) {
+                        return voter.vote && voter.vote->holder == primary_.node && !voter.vote->ripens;
+                    });
+
+        const auto names = read_sync_names(primary_.synchronous_standby_names.value_or(""));
+        if (!names || policy_.find(lost_.node) == nullptr) return;
+        const auto confirms = [&](const Observation& node) {
+            return is_streaming_standby(node) && may_be_waited_for(node.node, primary_.node, policy_);
+        };
+        if (policy_.sync_strict || policy_.sync_mode == SyncMode::off) {
+            require(Rule::commits_would_wait, primary_, nodes(), names->count, confirms);
+            // With FIRST, commits wait for the lost standby until wal_sender_timeout.
+            if (is_first_standby()) outlook_.outage.reset();
+        } else if (is_first_standby() || std::ranges::count_if(view_.nodes, confirms) < names->count) {
+            outlook_.outage = policy_.sync_degrade_after + policy_.scan_period + policy_.probe_timeout;
+        }
+    }
+
+    bool is_first_standby() const {
+        return std::ranges::any_of(primary_.replicas.value_or(std::vector<Replica>{}), [&](const Replica& replica) {
+            return replica.application_name == application_name(lost_.node) && replica.sync_state == "sync";
+        });
+    }
+
+    // --- the primary is lost
+
+    void replace_primary() {
+        const auto after = view_after_loss();
+        const auto state = state_of_an_agent();
+        const auto& election = outlook_.election.emplace(elect(after, state, policy_));
+        outlook_.primary = election.winner;
+        if (policy_.mode == FailoverMode::manual)
+            return outlook_.reasons.push_back({Rule::manual_mode, election.winner, {}});
+        if (!election.winner) return explain(election);
+
+        for (const auto& candidate : election.candidates)
+            if (candidate.eligible) check_candidate(*view_.find(candidate.node), after, state);
+
+        // The election waits for an agent that is gone, and a timer adds its period.
+        const auto is_prompt = [&](const Observation& node) {
+            return !accepts_as(Role::standby, node) || (has_agent(node, view_, policy_) && !node.timer_run);
+        };
+        if (std::ranges::all_of(view_.nodes, is_prompt))
+            outlook_.outage = expected_failover(policy_, state.by_promises, longest_round_trip()) +
+                              wait_for_standbys(*view_.find(*election.winner));
+    }
+
+    // A standby may still have the synchronous_standby_names of its time as the primary, or of its source.
+    milliseconds wait_for_standbys(const Observation& winner) const {
+        const auto names = read_sync_names(winner.synchronous_standby_names.value_or(""));
+        const auto followers = std::ranges::count_if(
+            view_.nodes, [&](const Observation& node) { return &node != &winner && is_streaming_standby(node); });
+        return names && followers < names->count ? policy_.sync_degrade_after : 0ms;
+    }
+
+    // The pause, or else what excludes each standby.
+    void explain(const Election& election) {
+        auto& reasons = outlook_.reasons;
+        std::ranges::copy_if(election.reasons, std::back_inserter(reasons),
+                             [](const Reason& reason) { return reason.rule != Rule::no_primary; });
+        for (const auto& candidate : election.candidates)
+            if (candidate.node != primary_.node && !candidate.eligible)
+                std::ranges::copy(candidate.reasons, std::back_inserter(reasons));
+        if (reasons.empty()) reasons.push_back({Rule::no_primary, std::nullopt, {}});
+    }
+
+    void check_candidate(const Observation& candidate, const View& after, const State& state) {
+        if (!has_agent(candidate, view_, policy_))
+            return outlook_.reasons.push_back({Rule::agent_missing, candidate.node, {}});
+
+        if (policy_.quorum == Quorum::majority)
+            require(Rule::lease_out_of_reach, candidate, view_.voters(), majority_of(policy_.voters()),
+                    [&](const Observation& voter) {
+                        return is_logged_in(candidate, voter, view_) && !(voter.vote && voter.vote->stranger);
+                    });
+
+        const auto takes_part = [&](const Observation& node) {
+            return is_streaming_standby(node) && has_agent(node, view_, policy_) &&
+                   is_logged_in(node, candidate, view_);
+        };
+        if (counts_nodes(policy_))
+            require(Rule::standbys_missing, candidate, nodes(),
+                    state.by_promises ? promises_needed(after, state, policy_) : nodes_needed(after, state, policy_),
+                    takes_part);
+
+        require(Rule::commits_would_wait, candidate, nodes(), standbys_needed_by(candidate),
+                [&](const Observation& node) {
+                    return takes_part(node) && can_replicate(node, view_) &&
+                           may_be_waited_for(node.node, candidate.node, policy_);
+                });
+    }
+
+    // For a commit after its promotion.
+    std::int64_t standbys_needed_by(const Observation& candidate) const {
+        if (counts_nodes(policy_)) return std::min(policy_.synchronous_standbys(), confirming_standbys(policy_));
+        const auto names = read_sync_names(candidate.synchronous_standby_names.value_or(""));
+        return policy_.sync_mode == SyncMode::off && names ? names->count : 0;
+    }
+
+    View view_after_loss() const {
+        auto after = view_;
+        after.local.reset();
+        for (auto& node : after.nodes) {
+            if (!survives(node)) {
+                Observation silent;
+                silent.node = node.node;
+                silent.reach = Reach::silent;
+                node = std::move(silent);
+            }
+            node.asked_at = after.at;
+            node.wal_receiver.reset();
+        }
+        return after;
+    }
+
+    // That has watched the cluster until now, and has waited long enough for the agents that are missing.
+    State state_of_an_agent() const {
+        State state;
+        state.last_primary = primary_.node;
+        state.last_timeline = primary_.timeline;
+        state.last_lsn = primary_.written;
+        state.last_sync_names = primary_.synchronous_standby_names.value_or("");
+        state.no_primary_since = view_.at - policy_.failover_after - 2 * policy_.primary_start_timeout;
+        state.by_promises = std::ranges::any_of(view_.nodes, [&](const Observation& node) {
+            return word_of(node.node, view_, policy_).value_or(Word{}).promises;
+        });
+        for (const auto& node : view_.nodes)
+            if (!has_agent(node, view_, policy_)) state.agentless_since[node.node.str()] = *state.no_primary_since;
+        return state;
+    }
+
+    milliseconds longest_round_trip() const {
+        milliseconds longest{0};
+        for (const auto* voter : view_.voters()) longest = std::max(longest, voter->round_trip);
+        return longest;
+    }
+
+    const Observation& lost_;
+    const Observation& primary_;
+    const View& view_;
+    const Policy& policy_;
+    LossOutlook outlook_;
+};
+
+}  // namespace
+
+LossOutlook outlook_without(const NodeName& lost, const View& view, const Policy& policy) {
+    const auto serving = primaries(view, cluster_system(view));
+    if (serving.size() == 1) return LossAnalysis{*view.find_voter(lost), *serving.front(), view, policy}.run();
+    return {.lost = lost, .reasons = {{serving.empty() ? Rule::no_primary : Rule::many_primaries, std::nullopt, {}}}};
+}
+
+std::vector<LossOutlook> all_outlooks(const View& view, const Policy& policy) {
+    std::vector<LossOutlook> outlooks;
+    const auto voters = view.voters();
+    for (const auto* voter : voters) {
+        const auto* first_there =
+            *std::ranges::find_if(voters, [&](const Observation* other) { return share_address(*other, *voter); });
+        if (voter->reach == Reach::accepting && voter == first_there)
+            outlooks.push_back(outlook_without(voter->node, view, policy));
+    }
+    return outlooks;
+}
+
+int confirming_standbys(const Policy& policy) {
+    auto fewest = std::ssize(policy.nodes);
+    for (const auto& primary : policy.nodes)
+        fewest = std::min(fewest, std::ranges::count_if(policy.nodes, [&](const NodePolicy& standby) {
+                              return may_be_waited_for(standby.name, primary.name, policy);
+                          }));
+    return static_cast<int>(fewest);
+}
+
+int configured_tolerance(const Policy& policy) {
+    int most = static_cast<int>(std::ranges::count(policy.nodes, false, &NodePolicy::nofailover)) - 1;
+    if (policy.quorum == Quorum::majority)
+        most = std::min(most, static_cast<int>(policy.voters()) - majority_of(policy.voters()));
+
+    // An election needs all nodes but `count`, and the new primary needs `count` standbys for its commits.
+    const int count = policy.synchronous_standbys();
+    if (counts_nodes(policy)) most = std::min({most, count, confirming_standbys(policy) - count});
+    return std::max(most, 0);
+}
+
+// Each single loss was examined. For more, every voter that is impaired counts as lost already.
+int present_tolerance(const std::vector<LossOutlook>& outlooks, const View& view, const Policy& policy) {
+    const auto writes_resume = [](const LossOutlook& outlook) { return outlook.primary.has_value(); };
+    if (outlooks.empty() || !std::ranges::all_of(outlooks, writes_resume)) return 0;
+
+    const auto& primary = *primaries(view, cluster_system(view)).front();
+    const auto impaired = std::ranges::count_if(
+        view.voters(), [&](const Observation* voter) { return is_impaired(*voter, primary, view, policy); });
+    return std::max(configured_tolerance(policy) - static_cast<int>(impaired), 1);
+}
+
+milliseconds expected_failover(const Policy& policy, bool by_promises, milliseconds round_trip) {
+    const auto lease = policy.quorum == Quorum::majority ? policy.lease_ttl : 0ms;
+    const auto detection = by_promises
+                               ? policy.suspect_after
+                               : std::max(policy.failover_after, lease) + policy.scan_period + policy.probe_timeout;
+    return detection + promotion_time + round_trips_per_failover * round_trip;
+}
+
+}  // namespace pgcm::failover

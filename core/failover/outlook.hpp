@@ -1,0 +1,32 @@
+#pragma once
+// What would happen if a voter's host were lost now, by the present view. Pure. Where the outcome depends on which
+// standby has the most WAL at that moment, the worst one counts.
+#include "model/decision.hpp"
+#include "model/view.hpp"
+
+namespace pgcm::failover {
+
+struct LossOutlook {
+    NodeName lost;                         // with all other votes at its address, as those of etcd
+    std::optional<NodeName> primary{};     // that commits afterwards; empty: writes may not resume without the operator
+    std::optional<milliseconds> outage{};  // to expect; empty: no primary, or a timeout of minutes may have to end
+    Reasons reasons{};                     // why there is no primary
+    std::optional<Election> election{};    // if the primary is lost
+};
+
+// `lost` is a voter or a server of the view.
+LossOutlook outlook_without(const NodeName& lost, const View& view, const Policy& policy);
+// For each reachable voter.
+std::vector<LossOutlook> all_outlooks(const View& view, const Policy& policy);
+
+// How many voters of a complete and healthy cluster may be lost together.
+int configured_tolerance(const Policy& policy);
+// How many more may be lost now. `outlooks` are all_outlooks().
+int present_tolerance(const std::vector<LossOutlook>& outlooks, const View& view, const Policy& policy);
+
+// The standbys that can confirm a commit, under the least favourable primary.
+int confirming_standbys(const Policy& policy);
+// From the loss of the primary's host until the next commit.
+milliseconds expected_failover(const Policy& policy, bool by_promises, milliseconds round_trip);
+
+}  // namespace pgcm::failover

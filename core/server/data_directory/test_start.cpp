@@ -1,0 +1,188 @@
+#include "server/data_directory/test_start.hpp"
+
+#include <fmt/format.h>
+
+#include <boost/algorithm/string/replace.hpp>
+#include <filesystem>
+#include <random>
+#include <sstream>
+#include <thread>
+
+#include "os/files.hpp"
+#include "os/process.hpp"
+#include "output/units.hpp"
+#include "server/data_directory/control_data.hpp"
+#include "server/data_directory/server_error.hpp"
+
+namespace pgcm::server {
+namespace {
+
+constexpr std::string_view test_directory_prefix = "test-start.";
+constexpr milliseconds test_start_timeout = 10s;
+
+// All other entries may be named by the configuration, such as server.key or pg_hba.conf.
+bool belongs_to_running_server(const std::string& name) {
+    if (name.ends_with(".conf")) return name == "postgresql.auto.conf";
+    const auto prefixes = {"pg_", "PG_", "postmaster.", "backup_", "tablespace_map", "current_logfiles", ".s.PGSQL."};
+    return name == "base" || name == "global" || name.ends_with(".signal") ||
+           std::ranges::any_of(prefixes, [&](const char* prefix) { return name.starts_with(prefix); });
+}
+
+// Of tests that were killed.
+void remove_old_test_directories(const std::string& parent) {
+    for (const auto& name : names_in(parent).value_or(std::vector<std::string>{})) {
+        if (!name.starts_with(test_directory_prefix)) continue;
+        std::error_code error;
+        const auto changed = std::filesystem::last_write_time(parent + "/" + name, error);
+        if (!error && std::filesystem::file_time_type::clock::now() - changed > 6 * test_start_timeout)
+            (void)remove_tree(parent + "/" + name);
+    }
+}
+
+// A figure of /proc/meminfo; empty on other systems.
+std::optional<std::uint64_t> memory_figure(const std::string& name) {
+    const auto text = read_file("/proc/meminfo").value_or(std::nullopt).value_or("");
+    const auto at = text.find(name + ":");
+    if (at == std::string::npos) return std::nullopt;
+    std::uint64_t figure = 0;
+    std::istringstream{text.substr(at + name.size() + 1)} >> figure;
+    return figure;
+}
+
+class StartTest {
+  public:
+    StartTest(const ServerSettings& server, std::string directory)
+        : server_(server), directory_(std::move(directory)) {}
+
+    Result<std::string> run(const SettingChanges& changes) {
+        if (auto made = fill_directory(changes); !made) return fail(made.error());
+        auto error = start_postmaster();
+        if (error && error->empty()) error = check_memory();
+        if (error) boost::replace_all(*error, directory_, server_.data_dir);
+        return error;
+    }
+
+  private:
+    Result<std::string> original(const std::string& name) const {
+        const auto text = read_file(server_.data_dir + "/" + name);
+        if (!text) return fail(text.error());
+        return text->value_or("");
+    }
+
+    Result<void> fill_directory(const SettingChanges& changes) {
+        for (const auto* name : {"global", "base", "pg_tblspc", "pg_notify", "pg_dynshmem", "pg_stat", "pg_stat_tmp"})
+            if (auto made = make_directory(directory_ + "/" + name); !made) return made;
+
+        for (const std::string name : {"PG_VERSION", "global/pg_control", "postgresql.auto.conf"}) {
+            auto text = original(name);
+            if (!text) return fail(text.error());
+            if (name == "PG_VERSION") std::istringstream{*text} >> major_;
+            if (name.ends_with(".conf")) text = with_parameters(without_parameters(*text, changes.reset), changes.set);
+            if (auto written = write_unsynced(directory_ + "/" + name, *text); !written) return written;
+        }
+        if (major_ == 0) return fail(server_.data_dir + " is not a data directory");
+
+        const auto names = names_in(server_.data_dir);
+        if (!names) return fail(names.error());
+        for (const auto& name : *names) {
+            if (belongs_to_running_server(name)) continue;
+            std::error_code error;
+            std::filesystem::create_symlink(server_.data_dir + "/" + name, directory_ + "/" + name, error);
+            if (error) return fail(fmt::format("could not link {} into {}: {}", name, directory_, error.message()));
+        }
+        return {};
+    }
+
+    Result<Outcome> run_postgres(const std::vector<std::string>& options,
+                                 const std::vector<std::string>& settings) const {
+        Invocation postgres;
+        postgres.argv = {tool(server_.bin_dir, "postgres")};
+        postgres.argv.insert(postgres.argv.end(), options.begin(), options.end());
+        const auto config_file =
+            server_.config_file.empty() ? server_.data_dir + "/postgresql.conf" : server_.config_file;
+        postgres.argv.insert(postgres.argv.end(), {"-D", directory_, "-c", "config_file=" + config_file, "-c",
+                                                   "data_directory=" + directory_});
+        for (const auto& setting : settings) postgres.argv.insert(postgres.argv.end(), {"-c", setting});
+        postgres.timeout = test_start_timeout;
+        postgres.c_locale = postgres.plain_rights = true;
+
+        auto outcome = wait_for(postgres);
+        if (outcome && (outcome->timed_out || outcome->signal != 0)) return fail(to_error(*outcome, postgres));
+        return outcome;
+    }
+
+    Result<std::string> start_postmaster() const {
+        // It shares no file, port or large memory with the running server, and starts no extension's worker.
+        std::vector<std::string> settings{"listen_addresses=",        "unix_socket_directories=.",
+                                          "external_pid_file=pid",    "logging_collector=off",
+                                          "log_destination=stderr",   "lc_messages=C",
+                                          "log_min_messages=warning", "shared_buffers=1MB",
+                                          "huge_pages=off",           "max_worker_processes=0"};
+        constexpr int first_without_stats_collector = 15;
+        if (major_ < first_without_stats_collector) settings.emplace_back("stats_temp_directory=pg_stat_tmp");
+
+        const auto outcome = run_postgres({}, settings);
+        if (!outcome) return fail(outcome.error());
+        const auto& log = outcome->errors;
+        if (log.find("required WAL directory") != std::string::npos) return "";
+        // pg_control was copied while the server wrote it.
+        if (log.find("control file") != std::string::npos) return fail(outcome->last_words());
+
+        const auto error = last_server_error(log);
+        return error.empty() ? outcome->last_words() : error;
+    }
+
+    std::string setting(const std::string& name) const {
+        const auto outcome = run_postgres({"-C", name}, {});
+        return outcome && outcome->ok() ? outcome->output.substr(0, outcome->output.find('\n')) : "";
+    }
+
+    // The running server has the memory, so this is calculated instead of tried.
+    std::string check_memory() const {
+        const auto memory_kb = memory_figure("MemTotal");
+        if (!memory_kb) return {};
+
+        constexpr std::uint64_t block_kb = 8;
+        std::uint64_t blocks = 0;
+        std::istringstream{setting("shared_buffers")} >> blocks;
+        const auto buffers_kb = blocks * block_kb;
+        const auto too_large = [&](std::uint64_t limit_kb, std::string_view what) {
+            return fmt::format("shared_buffers is {}, but the host has {} of {}", output::size(buffers_kb << 10U),
+                               output::size(limit_kb << 10U), what);
+        };
+
+        const auto total_kb = *memory_kb + memory_figure("SwapTotal").value_or(0);
+        if (buffers_kb > total_kb) return too_large(total_kb, "memory and swap");
+        const auto huge_kb = memory_figure("Hugetlb");
+        if (huge_kb && buffers_kb > *huge_kb && setting("huge_pages") == "on")
+            return too_large(*huge_kb, "huge pages, and huge_pages is on");
+        return {};
+    }
+
+    const ServerSettings& server_;
+    const std::string directory_;
+    int major_ = 0;
+};
+
+}  // namespace
+
+Result<std::string> test_start(const ServerSettings& server, const std::string& state_dir,
+                               const SettingChanges& changes) {
+    if (!server.managed || !server.commands.start.empty() || server.bin_dir.empty())
+        return fail("pgcm does not start this server itself");
+
+    std::error_code ignored;
+    const auto parent =
+        refusal(state_dir, to_write) ? std::filesystem::temp_directory_path(ignored).string() : state_dir;
+    remove_old_test_directories(parent);
+    const auto directory = fmt::format("{}/{}{:08x}", parent, test_directory_prefix, std::random_device{}());
+    if (exists(directory).value_or(true)) return fail(directory + " exists already");
+    if (auto made = make_directory(directory); !made) return fail(made.error());
+
+    auto result = StartTest{server, directory}.run(changes);
+    // The postmaster's children end a moment after it.
+    for (int attempts = 0; attempts < 20 && !remove_tree(directory); ++attempts) std::this_thread::sleep_for(50ms);
+    return result;
+}
+
+}  // namespace pgcm::server

@@ -1,0 +1,269 @@
+#include "failover/outlook.hpp"
+
+#include <gtest/gtest.h>
+
+#include "watched_cluster.hpp"
+
+namespace pgcm::failover::outlook_test {
+
+struct Cluster : WatchedCluster {
+    using WatchedCluster::WatchedCluster;
+
+    // The next primary with the outage in ms, or the obstacles.
+    std::string without(const char* lost) const {
+        const auto outlook = outlook_without(called(lost), view, policy);
+        std::string text = outlook.primary ? outlook.primary->str() : "";
+        if (outlook.outage) text += " " + std::to_string(outlook.outage->count());
+        for (const auto& reason : outlook.reasons)
+            text += std::string{name_of(reason.rule)} + (reason.node ? " " + reason.node->str() : "") + ";";
+        return text;
+    }
+    Facts first_facts(const char* lost) const {
+        return outlook_without(called(lost), view, policy).reasons.at(0).facts;
+    }
+    int tolerance() const { return present_tolerance(all_outlooks(view, policy), view, policy); }
+};
+
+Policy pair_with_witness() {
+    return cluster_of(0b11, 0, {called("w")});
+}
+
+TEST(Outlook, OfAHealthyCluster) {
+    Cluster cluster;
+    EXPECT_EQ(cluster.without("a"), "b 850");
+    EXPECT_EQ(cluster.without("b"), "a 0");
+    EXPECT_EQ(cluster.tolerance(), 1);
+    cluster.b().round_trip = 80ms;
+    cluster.c().round_trip = 30ms;
+    EXPECT_EQ(cluster.without("a"), "b 2450");
+}
+
+TEST(Outlook, DoesNotDependOnWhereAndWhenItIsAsked) {
+    Cluster cluster;
+    cluster.view.local = called("b");
+    cluster.stop_agent(cluster.b());
+    const auto election = outlook_without(called("a"), cluster.view, cluster.policy).election.value();
+    EXPECT_EQ(election.winner, called("c"));
+    EXPECT_EQ(election.candidates[0].reasons.at(0).facts.at(0), (Fact{"reach", "silent"}));
+
+    Cluster pair{pair_with_witness()};
+    pair.policy.nodes[0].addresses = {{"a", 5432}};
+    pair.b().upstream = Address{"a", 5432};
+    pair.b().wal_receiver = WalReceiver{"streaming", "a", 5432, {}, Timeline{1}, 0ms};
+    EXPECT_TRUE(pair.without("a").starts_with("b "));
+}
+
+TEST(Outlook, NeedsOnePrimary) {
+    Cluster cluster;
+    cluster.b().role = Role::primary;
+    EXPECT_EQ(cluster.without("c"), "many_primaries;");
+    cluster.a().role = cluster.b().role = Role::standby;
+    EXPECT_EQ(cluster.without("c"), "no_primary;");
+    for (auto& node : cluster.view.nodes) node.reach = Reach::silent;
+    EXPECT_EQ(cluster.tolerance(), 0);
+}
+
+TEST(Outlook, AfterALoss) {
+    Cluster cluster;
+    cluster.lose(cluster.c());
+    EXPECT_EQ(cluster.without("a"), "lease_out_of_reach b;standbys_missing b;commits_would_wait b;");
+    EXPECT_EQ(cluster.first_facts("a"), (Facts{{"within_reach", 1}, {"needed", 2}}));
+    EXPECT_EQ(cluster.without("b"), "lease_out_of_reach a;commits_would_wait a;");
+    EXPECT_EQ(all_outlooks(cluster.view, cluster.policy).size(), 2U);
+    EXPECT_EQ(cluster.tolerance(), 0);
+}
+
+TEST(Outlook, ThePrimaryNeedsRipeVotes) {
+    for (const auto& spoil :
+         std::vector<void (*)(Observation&)>{[](Observation& voter) { voter.vote->ripens = true; },
+                                             [](Observation& voter) { voter.vote->holder = called("b"); },
+                                             [](Observation& voter) { voter.vote.reset(); }}) {
+        Cluster cluster;
+        spoil(cluster.c());
+        EXPECT_EQ(cluster.without("b"), "lease_out_of_reach a;");
+        EXPECT_EQ(cluster.without("c"), "a 0");
+    }
+}
+
+TEST(Outlook, EveryCandidateNeedsItsLogins) {
+    Cluster cluster;
+    cluster.log_out(cluster.c(), cluster.b());
+    EXPECT_EQ(cluster.without("a"), "standbys_missing b;commits_would_wait b;lease_out_of_reach c;");
+    EXPECT_EQ(cluster.first_facts("a"), (Facts{{"in_hand", 1}, {"needed", 2}}));
+
+    Cluster pair{pair_with_witness()};
+    pair.view.witnesses[0].vote->stranger = true;
+    EXPECT_EQ(pair.without("a"), "lease_out_of_reach b;");
+    pair.view.witnesses[0].vote.reset();
+    EXPECT_TRUE(pair.without("a").starts_with("b "));
+    pair.reports(pair.b(), "no_login=0");
+    EXPECT_EQ(pair.without("a"), "lease_out_of_reach b;");
+}
+
+TEST(Outlook, StandbysNeedAgentsAndReplication) {
+    Cluster cluster;
+    cluster.reports(cluster.c(), "promises alert=replication_refused");
+    EXPECT_EQ(cluster.without("a"), "commits_would_wait b;");
+
+    Cluster behind;
+    behind.stop_streaming(behind.c());
+    EXPECT_EQ(behind.without("a"), "standbys_missing b;commits_would_wait b;standbys_missing c;");
+    EXPECT_EQ(behind.without("b"), "commits_would_wait a;");
+
+    Cluster unleased{cluster_of(0b11)};
+    EXPECT_EQ(unleased.without("a"), "b " + std::to_string(expected_failover(unleased.policy, false, 0ms).count()));
+    unleased.b().timer_run = TimerRun{10s, ""};
+    EXPECT_EQ(unleased.without("a"), "b");
+    unleased.b().timer_run.reset();
+    unleased.stop_agent(unleased.b());
+    EXPECT_EQ(unleased.without("a"), "agent_missing b;");
+}
+
+TEST(Outlook, AMissingAgentDelaysTheElection) {
+    Cluster cluster{cluster_of(0b11111, 2)};
+    cluster.stop_agent(cluster.a());
+    EXPECT_EQ(cluster.without("a"), "b 850");
+    cluster.stop_agent(cluster.b());
+    EXPECT_EQ(cluster.without("a"), "c");
+}
+
+TEST(Outlook, PromisesNeedAMajorityOfTheNodes) {
+    auto policy = cluster_of(0b11111, 3);
+    policy.witnesses = {called("w"), called("x")};
+    Cluster cluster{policy};
+    for (auto* standby : {&cluster.view.nodes[3], &cluster.view.nodes[4]}) cluster.lose(*standby);
+    EXPECT_EQ(cluster.first_facts("a"), (Facts{{"in_hand", 2}, {"needed", 3}}));
+    cluster.a().rules.clear();
+    EXPECT_EQ(cluster.without("a"), "commits_would_wait b;commits_would_wait c;");
+}
+
+TEST(Outlook, ExplainsWhyNobodyIsElected) {
+    Cluster cluster;
+    cluster.policy.nodes[1].nofailover = cluster.policy.nodes[2].nofailover = true;
+    EXPECT_EQ(cluster.without("a"), "nofailover b;nofailover c;");
+
+    Cluster paused;
+    paused.a().pause = paused.b().pause = paused.c().pause = Pause{"alice", "", {}, {}};
+    EXPECT_EQ(paused.without("a"), "paused;");
+
+    Cluster manual;
+    manual.policy.mode = FailoverMode::manual;
+    EXPECT_EQ(manual.without("a"), "manual_mode b;");
+    EXPECT_EQ(Cluster{cluster_of(0b1)}.without("a"), "no_primary;");
+}
+
+TEST(Outlook, ComparesTheStandbysWithThePrimary) {
+    Cluster pair{pair_with_witness()};
+    pair.policy.max_lag_bytes = 10;
+    pair.a().written = Lsn{110};
+    EXPECT_TRUE(pair.without("a").starts_with("b "));
+    pair.a().written = Lsn{111};
+    EXPECT_EQ(pair.without("a"), "lag_over_max b;");
+    pair.policy.max_lag_bytes.reset();
+    pair.a().timeline = Timeline{2};
+    EXPECT_EQ(pair.without("a"), "older_than_last_seen b;");
+}
+
+TEST(Outlook, CommitsWaitUntilALostStandbyIsDropped) {
+    Cluster pair{pair_with_witness()};
+    pair.policy.sync_degrade_after = 3s;
+    pair.policy.scan_period = 200ms;
+    pair.policy.probe_timeout = 40ms;
+    EXPECT_EQ(pair.without("b"), "a 3240");
+    EXPECT_EQ(pair.without("w"), "a 0");
+    pair.a().synchronous_standby_names = "";
+    EXPECT_EQ(pair.without("b"), "a 0");
+
+    Cluster three{cluster_of(0b111)};
+    three.a().replicas->front().sync_state = "sync";
+    EXPECT_NE(three.without("b"), "a 0");
+    EXPECT_EQ(three.without("c"), "a 0");
+    three.policy.nodes[1].synchronous = false;
+    EXPECT_NE(three.without("c"), "a 0");
+}
+
+TEST(Outlook, ANewPrimaryWaitsForTheStandbysThatItNames) {
+    for (auto [cluster, waits] : {std::pair{Cluster{pair_with_witness()}, true}, {Cluster{cluster_of(0b111)}, false}}) {
+        const auto outage = [&it = cluster] { return outlook_without(called("a"), it.view, it.policy).outage.value(); };
+        const auto without_names = outage();
+        cluster.b().synchronous_standby_names = "*";
+        EXPECT_EQ(outage() - without_names, waits ? cluster.policy.sync_degrade_after : 0ms);
+    }
+}
+
+TEST(Outlook, AStalledStreamConfirmsNothing) {
+    Cluster cluster;
+    cluster.c().wal_receiver = WalReceiver{"streaming", "a", 5432, {}, Timeline{1}, 10s};
+    EXPECT_EQ(cluster.without("b"), "a 0");
+    cluster.a().replicas->back().sent = Lsn{200};
+    EXPECT_EQ(cluster.without("b"), "commits_would_wait a;");
+}
+
+TEST(Outlook, UnmanagedNamesAreNeverRelaxed) {
+    Cluster cluster{cluster_of(0b111)};
+    cluster.policy.sync_mode = SyncMode::off;
+    cluster.a().replicas->front().sync_state = "sync";
+    EXPECT_EQ(cluster.without("b"), "a");
+    cluster.a().synchronous_standby_names = cluster.b().synchronous_standby_names = "ANY 2 (a, b, c)";
+    EXPECT_EQ(cluster.without("c"), "commits_would_wait a;");
+    EXPECT_EQ(cluster.without("a"), "commits_would_wait b;");
+    cluster.policy.sync_mode = SyncMode::automatic;
+    EXPECT_TRUE(cluster.without("a").starts_with("b "));
+}
+
+TEST(Outlook, VotesAtOneAddressAreLostTogether) {
+    Cluster cluster{cluster_of(0b11, 0, {called("w"), called("x")})};
+    EXPECT_EQ(all_outlooks(cluster.view, cluster.policy).size(), 4U) << "their addresses are unknown";
+    for (auto& witness : cluster.view.witnesses) witness.host = "etcd";
+    EXPECT_EQ(all_outlooks(cluster.view, cluster.policy).size(), 3U);
+    EXPECT_EQ(cluster.without("w"), "lease_out_of_reach a;");
+    ++cluster.view.witnesses[1].port;
+    EXPECT_EQ(cluster.without("w"), "a 0");
+}
+
+TEST(Tolerance, CountsImpairedVotersAsLost) {
+    const auto five = [] { return Cluster{cluster_of(0b11111, 2)}; };
+    EXPECT_EQ(five().tolerance(), 2);
+    for (const auto& impair : std::vector<void (*)(Cluster&)>{
+             [](Cluster& it) { it.lose(it.c()); }, [](Cluster& it) { it.stop_streaming(it.c()); },
+             [](Cluster& it) { it.log_out(it.c(), it.b()); },
+             [](Cluster& it) { it.reports(it.c(), "promises alert=replication_refused"); }}) {
+        auto cluster = five();
+        impair(cluster);
+        EXPECT_EQ(cluster.tolerance(), 1);
+    }
+
+    auto cluster = five();
+    for (auto* standby : {&cluster.b(), &cluster.c()}) cluster.log_out(*standby, cluster.a());
+    EXPECT_EQ(cluster.tolerance(), 1) << "each single loss is survived";
+
+    Cluster large{cluster_of(0b1111, 0, {called("v"), called("w"), called("x")})};
+    EXPECT_EQ(large.tolerance(), 3);
+    large.lose(large.view.witnesses[0]);
+    EXPECT_EQ(large.tolerance(), 2);
+}
+
+TEST(Tolerance, OfAConfiguration) {
+    EXPECT_EQ(configured_tolerance(cluster_of(0b11111)), 2);
+    EXPECT_EQ(configured_tolerance(cluster_of(0b11111, 1)), 1);
+    EXPECT_EQ(configured_tolerance(cluster_of(0b11111, 3)), 1);
+    EXPECT_EQ(configured_tolerance(cluster_of(0b1, 1)), 0);
+    auto unleased = cluster_of(0b1111);
+    unleased.quorum = Quorum::any;
+    EXPECT_EQ(configured_tolerance(unleased), 3);
+    unleased.nodes[3].nofailover = true;
+    EXPECT_EQ(configured_tolerance(unleased), 2);
+}
+
+TEST(ExpectedFailover, WaitsForTheLeaseOrTheTimer) {
+    auto policy = cluster_of(0b111);
+    policy.scan_period = 200ms;
+    policy.probe_timeout = 50ms;
+    policy.failover_after = 2s;
+    policy.lease_ttl = 5s;
+    EXPECT_EQ(expected_failover(policy, false, 0ms), 5600ms);
+    policy.quorum = Quorum::any;
+    EXPECT_EQ(expected_failover(policy, false, 10ms), 2800ms);
+}
+
+}  // namespace pgcm::failover::outlook_test

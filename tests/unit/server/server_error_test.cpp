@@ -1,0 +1,20 @@
+#include "server/data_directory/server_error.hpp"
+
+#include <gtest/gtest.h>
+
+namespace pgcm::server {
+namespace {
+
+TEST(ExitError, IsOnlyAnErrorThatEndedTheServer) {
+    const std::string fatal = "FATAL:  directory \"/ts\" does not exist";
+    const std::string log = "2026-01-01 [7] " + fatal + "\n";
+    const std::string exit = "LOG:  startup process (PID 7) exited with exit code 1\n";
+    EXPECT_EQ(exit_error(log + exit), fatal);
+    EXPECT_EQ(exit_error(log), "") << "a client's error, and then a kill";
+    EXPECT_EQ(exit_error(log + "LOG:  received fast shutdown request\nLOG:  database system is shut down\n"), "");
+    EXPECT_EQ(exit_error(log + exit + "LOG:  database system is ready to accept connections\n"), "");
+    EXPECT_EQ(exit_error(exit), "");
+}
+
+}  // namespace
+}  // namespace pgcm::server
