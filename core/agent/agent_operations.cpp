@@ -24,7 +24,8 @@ void Agent::begin(const failover::Output& output) {
     if (options_.for_real() && output.turn) {
         auto& unblocker = local_node_->replay_unblocker();
         if (is_replay_urgent(*output.turn, config_.policy))
-            unblocker.start(io_.get_executor(), local_node_->site(observer_.resolver()), around_.log, stopping_);
+            unblocker.start(io_.get_executor(), local_node_->site(observer_.resolver()),
+                            must_resume_replay(*output.turn, config_.policy), around_.log, stopping_);
         else
             unblocker.stop();
         warm_up_for_switchover(*output.turn);

@@ -6,6 +6,7 @@
 #include <boost/uuid/uuid_io.hpp>
 #include <random>
 
+#include "agent/child_call.hpp"
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
@@ -14,6 +15,7 @@
 #include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
+#include "server/data_directory/test_start.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -289,18 +291,28 @@ class LocalExecutor final : public ActionExecutor {
     }
 
     // The request is taken back first: it asks for one restart. The rules start the server again.
+    // A test that cannot be made is no obstacle.
+    asio::awaitable<Result<void>> check_next_start() {
+        const auto test = [this] { return server::test_start(config_.server, config_.state_dir); };
+        const auto error = co_await call_in_child(config_.server.run_as, test);
+        if (!error || error->empty()) co_return Result<void>{};
+        co_return fail(ErrorCode::refused,
+                       fmt::format("the server of {} would not start again: {}", config_.local->str(), *error),
+                       "correct that, and repeat the command");
+    }
+
     asio::awaitable<Result<std::string>> restart(server::Site& site, const View& view) {
         if (dry_run_) co_return "would stop the local server, and start it again";
         const auto serving = primaries(view, cluster_system(view));
         if (serving.size() != 1) co_return fail(ErrorCode::refused, "there is not exactly one primary");
         server::ServerConnection primary{co_await asio::this_coro::executor, resolver_, reach(serving.front()->node),
                                          serving.front()->node.str(), site.command_timeout};
-        Result<void> paused;
-        if (poolers != nullptr && serving.front()->node == site.node) paused = co_await poolers->pause();
-        std::string answer = paused ? "" : postgres::declined_text(paused.error());
+        auto ready = co_await check_next_start();
+        if (ready && poolers != nullptr && serving.front()->node == site.node) ready = co_await poolers->pause();
+        std::string answer = ready ? "" : postgres::declined_text(ready.error());
         const auto kept = co_await server::keep_role_setting(primary, postgres::rebuild_setting, std::move(answer));
         if (!kept) co_return fail(kept.error());
-        if (!paused) co_return "declined: " + paused.error().what;
+        if (!ready) co_return "declined: " + ready.error().what;
         primary.session().close();
         server::ServerConnection local{co_await asio::this_coro::executor, site};
         auto waiting = co_await server::waiting_settings(local);

@@ -124,8 +124,11 @@ asio::awaitable<void> NodeChecker::check_node(View view) {
 // The programs and files that the configuration names.
 asio::awaitable<void> NodeChecker::check_files() {
     const auto check = [this]() -> Result<std::string> {
-        for (const auto& finding : config::check(config_))
+        const bool may_be_in_container = !config_.server.commands.start.empty();
+        for (const auto& finding : config::check(config_)) {
+            if (may_be_in_container && finding.subject.starts_with("postgres.")) continue;
             if (finding.severity == Severity::critical) return finding.subject + ": " + finding.what;
+        }
         return "";
     };
     const auto problem = co_await call_in_child("", check);

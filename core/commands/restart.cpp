@@ -52,7 +52,7 @@ asio::awaitable<Result<void>> wait_for_other_request(server::ServerConnection& p
     co_return fail(ErrorCode::busy, "another rebuild or restart is in progress", "retry when it has finished");
 }
 
-// The primary's agent declines its own restart if the poolers cannot be paused.
+// An agent declines if its server would not start again, and the primary's also if the poolers cannot be paused.
 asio::awaitable<Result<void>> check_not_declined(server::ServerConnection& primary) {
     std::string sql = postgres::read_setting(postgres::rebuild_setting);
     const auto answer = co_await primary.ask(std::move(sql));
@@ -131,9 +131,10 @@ asio::awaitable<Result<void>> restart_server(const config::Config& config, postg
                                        node.str(), *reverted),
                            hint);
         }
-        if (now && node == primary) ready = co_await check_not_declined(target);
+        if (now) ready = co_await check_not_declined(requests);
         if (!ready) co_return ready;
         target.session().close();
+        requests.session().close();
     }
     (void)co_await server::keep_role_setting(requests, postgres::rebuild_setting, "");
     co_return fail(ErrorCode::timeout, "the restart of " + node.str() + " timed out", hint);

@@ -155,6 +155,10 @@ Witness restricted_witness(Witness witness, const Config& file) {
 // All nodes have the same roles, so the first one's credentials serve for a node that has joined since.
 void use_credentials_of(const Config& file, Config& config) {
     if (file.nodes.empty()) return;
+
+    // A monitoring host's file differs from the membership by its passwords.
+    std::erase_if(config.sources.overridden,
+                  [&](const Override& other) { return !config.local && other.key.ends_with(".conninfo"); });
     for (auto& node : config.nodes) {
         const auto* written = file.find(node.name);
         copy_credentials((written != nullptr ? *written : file.nodes.front()).conninfo, node.conninfo);

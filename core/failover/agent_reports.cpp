@@ -69,9 +69,14 @@ bool has_agent(const Observation& node, const View& view, const Policy& policy) 
 }
 
 bool expects_agents(const View& view, const Policy& policy) {
-    const auto had_agent = [&](const Observation& node) { return is_connected(node, view) || node.timer_run; };
+    // A single run by hand does not make timers the rule.
+    const bool all_had_timers = std::ranges::all_of(
+        view.nodes, [](const Observation& node) { return node.timer_run || node.reach != Reach::accepting; });
+    const auto is_tended = [&](const Observation& node) {
+        return is_connected(node, view) || (all_had_timers && is_run_by_timer(node, policy));
+    };
     return policy.quorum == Quorum::majority || policy.members != Edition{} ||
-           std::ranges::any_of(view.nodes, had_agent);
+           std::ranges::any_of(view.nodes, is_tended);
 }
 
 bool is_logged_in(const Observation& node, const Observation& voter, const View& view) {

@@ -109,6 +109,13 @@ asio::awaitable<std::optional<std::string>> ask_files(Session& session, std::str
     co_return std::nullopt;
 }
 
+// Agents repeat the audit, and each denied query would be an error in the server's log.
+asio::awaitable<bool> may_read(Session& session, const char* view, milliseconds timeout) {
+    auto sql = "SELECT pg_catalog.has_table_privilege('pg_catalog." + std::string{view} + "', 'SELECT')";
+    const auto answer = co_await session.query(std::move(sql), timeout);
+    co_return !answer || answer->back().single() != "f";
+}
+
 template <class T>
 void keep(Result<T> read, std::optional<T>& found, std::string& trouble) {
     if (read)
@@ -126,8 +133,12 @@ asio::awaitable<void> ask(Session& session, ServerAudit& seen, milliseconds time
     const auto text = answer->empty() ? std::string{} : answer->back().single().value_or("");
     if (const auto read = read_audit(text, seen); !read) seen.trouble = read.error().what;
     if (seen.witness || !session.connected()) co_return;
-    const auto rules = co_await ask_files(session, hba_sql(), timeout, seen);
-    if (rules) keep(read_hba(*rules), seen.hba, seen.trouble);
+
+    if (co_await may_read(session, "pg_hba_file_rules", timeout)) {
+        const auto rules = co_await ask_files(session, hba_sql(), timeout, seen);
+        if (rules) keep(read_hba(*rules), seen.hba, seen.trouble);
+    }
+    if (!co_await may_read(session, "pg_file_settings", timeout)) co_return;
     const auto errors = co_await ask_files(session, file_errors_sql(), timeout, seen);
     if (errors) keep(read_file_errors(*errors), seen.file_errors, seen.trouble);
     std::string entries_sql{file_entries_sql};

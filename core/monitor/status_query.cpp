@@ -41,7 +41,7 @@ constexpr std::string_view node_settings = R"(,
   pg_has_role('pg_read_all_stats', 'USAGE') AS reads_stats,
   has_function_privilege('pg_hba_file_rules()', 'EXECUTE') AS reads_hba,
   current_setting('track_activities')::bool AS tracks_activities,
-  pg_size_bytes(current_setting('track_activity_query_size')) AS status_capacity,
+  pg_size_bytes(regexp_replace(current_setting('track_activity_query_size'), '(?<=[0-9])B', '')) AS status_capacity,
   current_setting('max_connections')::int8 - current_setting('superuser_reserved_connections')::int8
     - coalesce(current_setting('reserved_connections', true)::int8, 0) AS connections)";
 

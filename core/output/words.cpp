@@ -383,9 +383,10 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::replication_refused,
      "{node|a node} could not stream from another node after a failover[: {message}]; run `pgcm config check` there"},
     {AlertCode::server_exited,
-     "the server of {node|a node} has exited with an error[: {message}]; correct that, and its agent starts it again"},
+     "the server of {node|a node} has exited with an error[: {message}]; correct that, while its agent keeps trying to "
+     "start it"},
     {AlertCode::start_would_fail,
-     "the server of {node|a node} would not start again[: {message}]; correct its configuration, for example with "
+     "the server of {node|a node} would not start again[: {message}]; correct that file, or undo a setting with "
      "`pgcm settings --reset SETTING`"},
     {AlertCode::check_failed,
      "{node|a node} has a problem that would make a failover or a rejoin fail[: {message}]; run `pgcm config check` "

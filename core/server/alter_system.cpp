@@ -164,6 +164,13 @@ asio::awaitable<Result<void>> restart_standby(Site& site, ServerConnection& loca
     }
 }
 
+asio::awaitable<bool> resume_operator_pause(Site& site, ServerConnection& local) {
+    const auto low = co_await low_settings(site, local);
+    if (!low || !low->empty()) co_return false;
+    const auto resumed = co_await local.ask("SELECT pg_catalog.pg_wal_replay_resume()");
+    co_return resumed.has_value();
+}
+
 asio::awaitable<Result<std::string>> raise_settings(Site& site, ServerConnection& local) {
     const auto paused = co_await local.get("check for paused replay on", "SELECT pg_catalog.pg_is_wal_replay_paused()");
     if (!paused) co_return fail(paused.error());

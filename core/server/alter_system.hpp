@@ -31,4 +31,7 @@ asio::awaitable<Result<void>> restart_standby(Site& site, ServerConnection& loca
 // gives it what it needs (prepare_start). Gives back what was done, for a report.
 asio::awaitable<Result<std::string>> raise_settings(Site& site, ServerConnection& local);
 
+// Resumes a paused replay, unless low settings have paused it: the server would exit then. Returns whether it did.
+boost::asio::awaitable<bool> resume_operator_pause(Site& site, ServerConnection& local);
+
 }  // namespace pgcm::server

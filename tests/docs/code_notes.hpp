@@ -95,7 +95,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::agent_cannot_connect, {"warning", "Only for a voter that accepts connections from here."}},
     {AlertCode::replication_refused, {"warning", "From the checks of pgcm config check, which each agent repeats."}},
     {AlertCode::server_exited, {"warning", "The message is the server's FATAL or PANIC line."}},
-    {AlertCode::start_would_fail, {"warning", "By a test start, which is repeated when a file changes."}},
+    {AlertCode::start_would_fail, {"warning", "By a test start, every 5 minutes and after a reload of the server."}},
     {AlertCode::check_failed, {"warning", "Any other error that pgcm config check would report on that node."}},
     {AlertCode::certificate_expires, {"warning", "Within 14 days, and in the last fifth of its lifetime."}},
     {AlertCode::configuration_rejected, {"warning", "The agent keeps its last valid configuration until it stops."}},

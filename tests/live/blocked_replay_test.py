@@ -80,6 +80,18 @@ class BlockedReplay(Scenario):
     def test_host_lost_with_lock_conflict(self):
         self.lose_host("relation")
 
+    def test_host_lost_with_paused_replay(self):
+        for node in self.standbys:
+            node.sql("SELECT pg_wal_replay_pause()")
+        self.writer.wait_rows(30)
+        self.cluster.lose_host(self.primary)
+        new = self.cluster.wait_primary(self.primary)
+        self.writer.wait_rows(10, new)
+        self.writer.stop()
+        self.assertEqual(self.writer.lost(new), [])
+        self.cluster.start_agents(self.primary)
+        self.cluster.healthy(180)
+
     def test_switchover_with_buffer_pin_conflict(self):
         self.block_replay("BufferPin")
         self.switch_over()

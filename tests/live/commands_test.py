@@ -102,7 +102,7 @@ class Commands(Scenario):
         refused = self.pgcm(standby, "promote", "--yes").expect(5)
         self.assertIn("primary_healthy", refused.err)
         self.assertIn("primary_healthy", self.pgcm(standby, "promote", "--dry-run").expect(5).err)
-        self.assertIn("not_standby", self.pgcm(self.primary, "promote", "--yes", "--force").expect(5).err)
+        self.assertIn("the primary already", self.pgcm(self.primary, "promote", "--yes", "--force").expect(0).err)
         self.cluster.stop_server(self.primary)
         self.assertIn("better_standby", self.pgcm(other, "promote", "--yes").expect(5).err)
         self.assertIn("--yes", self.pgcm(standby, "promote").expect(2).err)
@@ -119,7 +119,8 @@ class Commands(Scenario):
             self.assertEqual(json.loads(line)["schema"], "pgcm.step/1")
         self.assertEqual(standby.sql("SELECT slot_name FROM pg_replication_slots ORDER BY 1"),
                          [(f"pgcm_{name}",) for name in sorted((self.primary.name, other.name))])
-        self.pgcm(standby, "promote", "--yes").expect(5)  # it is primary already
+        self.pgcm(standby, "promote", "--yes").expect(0)
+        self.assert_promoted_once(standby, timeline)
 
     def test_promote_by_force_and_demote(self):
         for method in ("rewind", "basebackup"):

@@ -68,8 +68,9 @@ class Evidence(DefaultCluster):
 
     def test_3_a_value_that_would_prevent_the_next_start_is_refused(self):
         files = [(node.data / "postgresql.auto.conf").read_text() for node in self.cluster]
-        for words, cause in ((["shared_preload_libraries=TYPO"], "TYPO"), (["ssl=on", "ssl_cert_file=TYPO"], "TYPO")):
-            self.assertRegex(self.settings(*words).expect(2).err, f"would not start.*FATAL.*{cause}")
+        for words, cause in ((["shared_preload_libraries=TYPO"], "TYPO"), (["ssl=on", "ssl_cert_file=TYPO"], "TYPO"),
+                             (["hot_standby=off"], "hot_standby is off")):
+            self.assertRegex(self.settings(*words).expect(2).err, f"would not start.*{cause}")
         self.assertEqual([(node.data / "postgresql.auto.conf").read_text() for node in self.cluster], files)
 
         self.settings("ssl_ciphers='HIGH:!aNULL'").expect(0)
@@ -81,6 +82,9 @@ class Evidence(DefaultCluster):
         standby.sql("SELECT pg_reload_conf()")
         self.assertIn("TYPO", self.wait_alert("start_would_fail", standby)[0]["text"])
         self.cluster.pgcm(standby, "config", "check").expect(2)
+        postmaster = standby.postmaster()
+        self.assertIn("TYPO", self.cluster.pgcm(self.primary, "restart", standby.name, "--yes").expect(5).err)
+        self.assertEqual(standby.postmaster(), postmaster)
         self.settings("--reset", "shared_preload_libraries").expect(0)
 
     def test_5_a_rejected_configuration(self):
@@ -135,6 +139,8 @@ class Evidence(DefaultCluster):
     def test_8_an_archive_that_fails(self):
         self.settings("archive_mode=on", "archive_command=false", "--restart").expect(0)
         self.setUp()
+        for node in self.cluster:
+            self.assertNotIn("server_exited", node.log())
         self.primary.sql("SELECT lo_create(0), pg_switch_wal()")
         until("the alert", lambda: "archive_failing" in str(self.cluster.status()["alerts"]), 2 * PATIENCE)
         self.wait_alert("archive_failing", self.primary)

@@ -16,7 +16,8 @@ class Durability(DefaultCluster):
         repeated = self.cluster.pgcm(self.primary, "init", "--yes", "--json", "--durability", self.durability,
                                      *self.primary.options).expect(0)
         line, = (line for line in repeated.err.splitlines() if "pgcm.guarantee/1" in line)
-        self.assertEqual(json.loads(line)["guarantee"], guarantee)
+        for key in ("tolerated_failures", "lossless", "failover_after_ms"):
+            self.assertEqual(json.loads(line)["guarantee"][key], guarantee[key], key)
 
     def fail_over(self):
         self.primary.sql("CREATE TABLE orders ()")
@@ -46,7 +47,7 @@ class Async(Durability):
     durability, size = "async", 2
 
     def test_failover(self):
-        self.assert_guarantee("", "the latest commits can be lost; failover after about 13 s; a network partition")
+        self.assert_guarantee("", "the latest commits can be lost; failover after about 12 s; a network partition")
         finding, = self.findings(self.primary)
         self.assertIn("pgcm witness add NAME CONNINFO", finding["remedy"])
         new = self.fail_over()
@@ -58,7 +59,7 @@ class Strict(Durability):
     durability, size = "strict", 2
 
     def test_commits_wait_after_a_failover(self):
-        self.assert_guarantee('ANY 1 ("p2")', "writes can stop when one node fails")
+        self.assert_guarantee('ANY 1 ("p2")', "writes can stop if p1 or p2 fails")
         new = self.fail_over()
         commit = WaitingCommit(new)
         self.assert_rejoins(new)

@@ -49,6 +49,7 @@ class MonitoringHost(Procedures):
         self.assertIn("OK", self.on_monitor(*nagios).expect(0).out)
         self.assertRegex(self.on_monitor(*prometheus).expect(0).out, r"(?m)^pgcm_tolerated_failures\S* 1$")
         self.assertEqual(self.served()["alerts"], [])
+        self.assertEqual(self.cluster.monitor.journal("--unit=pgcm-serve", "--priority=warning"), "")
 
         self.enter(p2, ["sudo pgcm config set timing.suspect_after=600ms"])
         p1.machine.power_off()

@@ -157,7 +157,8 @@ class Operations(Procedures):
         self.recover_lost_quorum()
         self.create_witness(self.p3, prepare)
         self.enter(self.p2, add)
-        self.assertIn("any 1 of 3 voters may fail", self.status(self.p1)["guarantee"]["text"])
+        until("the witness's vote counts",
+              lambda: "any 1 of 3 voters may fail" in self.status(self.p1)["guarantee"]["text"])
         self.unblock_commits()
         self.at_terminal(self.p2, remove)
         self.assertIn("any 1 of 2 nodes may fail", self.status(self.p1)["guarantee"]["text"])

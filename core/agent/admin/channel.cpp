@@ -36,7 +36,7 @@ asio::awaitable<Result<void>> AdminChannel::open(postgres::Conninfo conninfo, st
     if (!opened) co_return fail(postgres::to_error(opened.error(), "could not log in"));
 
     const auto sql = fmt::format(
-        "SELECT pid, pg_size_bytes(current_setting('track_activity_query_size')) FROM ({}) s"
+        "SELECT pid, (SELECT setting FROM pg_settings WHERE name = 'track_activity_query_size') FROM ({}) s"
         " WHERE pid = pg_backend_pid()",
         oldest_session_sql(name));
     // The backend of a session that was just closed may still be listed.

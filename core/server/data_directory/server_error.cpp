@@ -32,7 +32,13 @@ std::string exit_error(const std::string& log) {
     const auto error = last_server_error(log);
     if (error.empty()) return {};
 
-    const auto rest = log.substr(log.rfind(error.substr(0, error.find(" DETAIL:"))));
+    // Processes that end on request log a FATAL line too.
+    const auto error_at = log.rfind(error.substr(0, error.find(" DETAIL:")));
+    const auto requested_at = log.rfind("shutdown request", error_at);
+    if (requested_at != std::string::npos && log.find("database system is shut down", requested_at) > error_at)
+        return {};
+
+    const auto rest = log.substr(error_at);
     const auto has = [&rest](const char* text) { return rest.find(text) != std::string::npos; };
     // An invalid configuration file ends the postmaster before it logs anything else.
     const bool has_exited =

@@ -58,6 +58,7 @@ class StartTest {
         if (auto made = fill_directory(changes); !made) return fail(made.error());
         auto error = start_postmaster();
         if (error && error->empty()) error = check_memory();
+        if (error && error->empty()) error = check_replication();
         if (error) boost::replace_all(*error, directory_, server_.data_dir);
         return error;
     }
@@ -135,6 +136,13 @@ class StartTest {
     std::string setting(const std::string& name) const {
         const auto outcome = run_postgres({"-C", name}, {});
         return outcome && outcome->ok() ? outcome->output.substr(0, outcome->output.find('\n')) : "";
+    }
+
+    // The server would start, but could not be a node of a cluster.
+    std::string check_replication() const {
+        if (setting("hot_standby") == "off") return "hot_standby is off, so as a standby it would refuse all sessions";
+        if (setting("max_wal_senders") == "0") return "max_wal_senders is 0, so no standby could stream from it";
+        return {};
     }
 
     // The running server has the memory, so this is calculated instead of tried.

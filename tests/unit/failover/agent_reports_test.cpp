@@ -81,12 +81,16 @@ TEST_F(AgentReports, ATimerStandsForAnAgent) {
     EXPECT_FALSE(expects_agents(view, policy));
 
     b().timer_run = TimerRun{150s, "rules | alert=pooler_failed"};
+    EXPECT_FALSE(expects_agents(view, policy));
+    a().timer_run = TimerRun{1h, ""};
+    lose(c());
     EXPECT_TRUE(expects_agents(view, policy));
     EXPECT_TRUE(has_agent(b(), view, policy));
     EXPECT_TRUE(is_logged_in(b(), a(), view));
     EXPECT_EQ(host_alerts_of(b(), view).at(0).code, AlertCode::pooler_failed);
     b().timer_run->age += 1ms;
     EXPECT_FALSE(has_agent(b(), view, policy));
+    EXPECT_FALSE(expects_agents(view, policy));
     policy.failover_after = 51s;
     EXPECT_TRUE(has_agent(b(), view, policy));
 }

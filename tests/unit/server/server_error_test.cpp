@@ -14,6 +14,11 @@ TEST(ExitError, IsOnlyAnErrorThatEndedTheServer) {
     EXPECT_EQ(exit_error(log + "LOG:  received fast shutdown request\nLOG:  database system is shut down\n"), "");
     EXPECT_EQ(exit_error(log + exit + "LOG:  database system is ready to accept connections\n"), "");
     EXPECT_EQ(exit_error(exit), "");
+
+    const std::string request = "LOG:  received fast shutdown request\n";
+    const std::string shut_down = "LOG:  database system is shut down\n";
+    EXPECT_EQ(exit_error(request + "FATAL:  terminating walreceiver process\n" + shut_down), "");
+    EXPECT_EQ(exit_error(request + shut_down + log + shut_down), fatal);
 }
 
 }  // namespace
