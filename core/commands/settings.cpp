@@ -166,7 +166,7 @@ class SettingsCommand {
             if (can_ask(node)) error = co_await at(node).test_start(changes);
             if (error && !error->empty())
                 co_return fail(
-                    ErrorCode::usage,
+                    ErrorCode::failed,
                     fmt::format("the server of {} would not start with the new settings: {}; nothing was changed",
                                 node.str(), *error),
                     "correct the value, or install the missing file on every node");

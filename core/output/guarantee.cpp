@@ -85,6 +85,11 @@ std::string failover_clause(const Policy& policy, std::optional<milliseconds> ou
     return policy.quorum == Quorum::any ? text + "; a network partition can leave two primaries" : text;
 }
 
+bool would_promote(const LossOutlook& of_primary) {
+    const auto& obstacles = of_primary.reasons;
+    return std::ranges::count(obstacles, Rule::commits_would_wait, &Reason::rule) == std::ssize(obstacles);
+}
+
 std::string critical_voters_clause(const std::vector<LossOutlook>& losses) {
     auto critical = losses;
     std::erase_if(critical, [](const LossOutlook& loss) { return loss.primary.has_value(); });
@@ -122,6 +127,8 @@ Guarantee guarantee_of(const Policy& policy, int major_version) {
 
 Guarantee guarantee_of(const Policy& policy, const View& view) {
     const auto serving = primaries_of(view);
+    if (serving.empty() && is_shut_out(view, Verdict::no_primary))
+        return {0, false, {}, "unknown, because a login failed"};
     if (serving.size() != 1)
         return {
             0, false, {}, serving.empty() ? "none while there is no primary" : "none while there are two primaries"};
@@ -139,10 +146,10 @@ Guarantee guarantee_of(const Policy& policy, const View& view) {
     text += "; " + loss + "; ";
 
     const auto of_primary = failover::outlook_without(serving.front()->node, view, policy);
-    if (of_primary.primary) {
-        const auto status = failover::word_of(*of_primary.primary, view, policy);
+    if (would_promote(of_primary)) {
+        const auto status = failover::word_of(*of_primary.election->winner, view, policy);
         guarantee.failover_after = failover_delay(policy, status && status->promises);
-        text += failover_clause(policy, of_primary.outage);
+        text += of_primary.primary ? failover_clause(policy, of_primary.outage) : "commits wait after a failover";
     } else if (!fails_over_automatically(policy)) {
         text += "no automatic failover";
     } else {

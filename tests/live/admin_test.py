@@ -169,7 +169,7 @@ class Admin(Scenario):
 
     def test_settings_with_restart(self):
         output = self.pgcm("settings", "shared_preload_libraries=missing", "--restart", code=1)
-        self.assertRegex(output.err, "did not start.*all changes were rolled back")
+        self.assertRegex(output.err, "would not start.*missing.*nothing was changed")
         self.pgcm("settings", "track_activity_query_size=2kB", "--restart")
         self.assert_everywhere("track_activity_query_size", "2kB")
 

@@ -41,7 +41,8 @@ class Evidence(DefaultCluster):
         return self.cluster.pgcm(self.primary, "elect", "--without", node.name, "--json")
 
     def test_1_a_healthy_cluster_survives_each_loss(self):
-        until("the agents use promises", lambda: self.guarantee()["failover_after_ms"] == 500)
+        self.wait_for_promises()
+        self.assertEqual(self.guarantee()["failover_after_ms"], 500)
         self.assertRegex(self.guarantee()["text"],
                          r"^any 1 of 3 nodes may fail; no acknowledged commit is lost; failover after about ")
         self.assertEqual(self.without(self.standbys[0]).expect(0).json["loss"]["primary"], self.primary.name)
@@ -70,8 +71,12 @@ class Evidence(DefaultCluster):
         files = [(node.data / "postgresql.auto.conf").read_text() for node in self.cluster]
         for words, cause in ((["shared_preload_libraries=TYPO"], "TYPO"), (["ssl=on", "ssl_cert_file=TYPO"], "TYPO"),
                              (["hot_standby=off"], "hot_standby is off")):
-            self.assertRegex(self.settings(*words).expect(2).err, f"would not start.*{cause}")
+            self.assertRegex(self.settings(*words).expect(1).err, f"would not start.*{cause}")
         self.assertEqual([(node.data / "postgresql.auto.conf").read_text() for node in self.cluster], files)
+
+        self.standbys[1].sql("ALTER SYSTEM SET log_directory = '/TYPO/log'")
+        self.assertIn("/TYPO/log cannot be written", self.settings("logging_collector=on").expect(1).err)
+        self.standbys[1].sql("ALTER SYSTEM RESET log_directory")
 
         self.settings("ssl_ciphers='HIGH:!aNULL'").expect(0)
         self.assertEqual({node.value("SHOW ssl_ciphers") for node in self.cluster}, {"HIGH:!aNULL"})

@@ -104,10 +104,8 @@ class Life(Hosts):
         self.agent(p2, "settings session_preload_libraries=auto_explain,pg_prewarm --yes")  # as one name it would shut all out
         self.assertEqual(self.sql(p3, "SHOW session_preload_libraries"), "auto_explain, pg_prewarm")
         self.sql(p1, "GRANT ALTER SYSTEM ON PARAMETER shared_preload_libraries TO pgcm")
-        # A smaller max_connections goes to the primary first.
-        for node, setting, value in (("p2", "shared_preload_libraries", "no_such_library"), ("p1", "max_connections", "2")):
-            self.assertIn(f"{node} did not start with the new value of {setting}, and runs with the previous one",
-                          self.agent(p1, f"settings {setting}={value} --restart --yes", 1).err)
+        for setting in ("shared_preload_libraries=no_such_library", "max_connections=2"):
+            self.assertIn("would not start", self.agent(p1, f"settings {setting} --restart --yes", 1).err)
             self.assertEqual(self.healthy(p1, "p1", "p2", "p3"), "p1")
         self.sql(p3, "ALTER SYSTEM SET work_mem = '5MB'")
         self.sql(p3, "SELECT pg_reload_conf()")

@@ -112,7 +112,8 @@ class Names(Scenario):
         primary.machine.put("/etc/pgcm/addresses.toml", text)
         status = self.cluster.pgcm(primary, "status", "--json", "-c", "/etc/pgcm/addresses.toml").expect(3).json
         self.assertEqual([(alert["code"], alert["node"]) for alert in status["alerts"]],
-                         [("agent_missing", "p2"), ("agent_missing", "p3")], "only the primary's agent runs here")
+                         [("agent_missing", "p2"), ("agent_missing", "p3"), ("failover_impossible", "p1")],
+                         "only the primary's agent runs here")
 
     def test_who_may_not_log_in_knows_nothing(self):
         told = self.cluster["p1"].shell("PGPASSWORD=wrong PGPASSFILE=/dev/null pgcm status --plugin").expect(3)

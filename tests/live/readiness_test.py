@@ -97,8 +97,7 @@ class Readiness(DefaultCluster):
         self.assertIs(self.cluster.healthy(), self.primary)
 
     def test_7_strict_failover_without_track_activities(self):
-        until("all agents use promises", lambda: self.primary.value(
-            "SELECT count(*) FROM pg_stat_activity WHERE usename = 'pgcm' AND query LIKE '%| promises%'") == 3)
+        self.wait_for_promises()
         # As in a cluster whose roles an older release created.
         self.primary.sql("ALTER ROLE pgcm RESET track_activities; REVOKE SET ON PARAMETER track_activities FROM pgcm")
         self.primary.sql("CREATE TABLE acknowledged ()")

@@ -18,6 +18,7 @@ class RecoverHosts(Scenario):
             node.machine.power_off()
 
         until("the advice", lambda: "pgcm recover" in str(self.cluster.status(survivor)["alerts"]))
+        self.assertIn("pgcm recover", survivor.shell(f"sudo pgcm remove {lost.name} --yes").expect(5).err)
         self.assertEqual(self.cluster.status(survivor)["guarantee"]["text"], "none while there is no primary")
         survivor.shell("cd /root && sudo pgcm recover --yes", seconds=150).expect(0)
         self.assertIn("WARNING", survivor.shell("sudo pgcm status --plugin").expect(1).out)

@@ -77,8 +77,8 @@ class StandbySurvives(LostMajority):
         namesake = LocalNode("namesake", f"{self.cluster.subnet}.9", self.cluster)
         namesake.name = namesake.options[1] = old.name
         self.cluster.former_nodes.append(namesake)
-        for words in (["promote", "--force", "--yes"], ["remove", lost.name, "--yes"]):
-            self.assertIn("pgcm recover", self.cluster.pgcm(survivor, *words).expect(5).err)
+        self.assertIn("pgcm recover", self.cluster.pgcm(survivor, "promote", "--force", "--yes").expect(5).err)
+        self.assertIn("no_primary", self.cluster.pgcm(survivor, "remove", lost.name, "--yes").expect(5).err)
         line = " ".join([*self.invitation.split()[:-1], f"{survivor.host}:{survivor.port}"])
         self.assertIn("pgcm recover", self.cluster.join(namesake, line).expect(5).err)
         self.assertIn("their hosts respond", str(self.cluster.status(survivor)["alerts"]))  # on loopback

@@ -4,6 +4,7 @@ import unittest
 
 from cluster import Cluster, guard, living
 from debian import DebianCluster
+from waiting import until
 from writer import Writer
 
 
@@ -49,6 +50,11 @@ class Scenario(unittest.TestCase):
         with Writer(self.cluster) as writer:
             writer.wait_rows(5, new)
         return new
+
+    def wait_for_promises(self):
+        """Agents that have just started fail over by the lease."""
+        until("all agents use promises", lambda: len(self.cluster.nodes) == self.cluster.primary().value(
+            "SELECT count(*) FROM pg_stat_activity WHERE usename = 'pgcm' AND query LIKE '%| promises%'"))
 
     def assert_promoted_once(self, primary, timeline_before):
         self.assertEqual(primary.timeline(), timeline_before + 1, "one promotion makes one new timeline")

@@ -93,7 +93,11 @@ class Settings(DefaultCluster):
         self.assert_fails(["work_mem=9MB"], 1, "all changes were rolled back")
 
     def test_server_that_does_not_start(self):
-        self.assert_fails(["work_mem=9MB", "max_connections=2", "--restart"], 1, "did not start")
+        self.assert_fails(["work_mem=9MB", "max_connections=2", "--restart"], 1, "would not start")
+        for node in self.cluster:  # the test start opens no log file
+            self.add_to_file(node, "log_filename = 'missing/server.log'")
+            node.sql("SELECT pg_reload_conf()")
+        self.assert_fails(["work_mem=9MB", "logging_collector=on", "--restart"], 1, "did not start")
         self.assertIs(self.cluster.healthy(), self.primary)
 
     def test_interrupt_undoes_a_restart(self):

@@ -72,6 +72,7 @@ class HangingAtTheStart(ArchiveScenario):
 
 class Failing(ArchiveScenario):
     def test_promotion_stops_asking_the_archive(self):
+        self.wait_for_promises()
         self.set_restore_command("echo %f >>../archive-calls; sleep 4; exit 1")
         self.fail_over()
         for node in self.standbys:

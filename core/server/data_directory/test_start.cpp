@@ -59,6 +59,7 @@ class StartTest {
         auto error = start_postmaster();
         if (error && error->empty()) error = check_memory();
         if (error && error->empty()) error = check_replication();
+        if (error && error->empty()) error = check_log_directory();
         if (error) boost::replace_all(*error, directory_, server_.data_dir);
         return error;
     }
@@ -130,7 +131,20 @@ class StartTest {
         if (log.find("control file") != std::string::npos) return fail(outcome->last_words());
 
         const auto error = last_server_error(log);
-        return error.empty() ? outcome->last_words() : error;
+        if (error.empty()) return outcome->last_words();
+        if (error.find("contains errors") == std::string::npos) return error;
+
+        // Only the lines before it say which errors.
+        const auto cause = std::min(log.find("LOG:  "), log.size());
+        return error + "; " + log.substr(cause, log.find('\n', cause) - cause);
+    }
+
+    // The test must not write into the real log. The server creates the directory, but not its parent.
+    std::string check_log_directory() const {
+        if (setting("logging_collector") != "on") return {};
+        const auto path = (std::filesystem::path{server_.data_dir} / setting("log_directory")).string();
+        const auto error = refusal(exists(path).value_or(true) ? path : parent_of(path), to_write);
+        return error ? fmt::format("log_directory {} cannot be written: {}", path, error.message()) : "";
     }
 
     std::string setting(const std::string& name) const {
