@@ -50,7 +50,9 @@ void ArchiveKeeper::observe(const failover::Turn& turn, const Policy& policy) {
         return;
     }
 
-    const bool is_settled = serving.size() == 1 && is_done_with_archive(*local, *serving.front(), policy);
+    // An action that waits for this work counts as an operation, and so would cause the same work again.
+    const bool is_settled =
+        turn.decision.actions.empty() && serving.size() == 1 && is_done_with_archive(*local, *serving.front(), policy);
     const bool is_overdue = view.at >= *idle_since_ + longest_idle_restriction;
     if (may_be_restricted_ && view.at >= retry_at_ && (is_settled || is_overdue)) work_ = Work::resume;
 }

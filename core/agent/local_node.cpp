@@ -290,7 +290,6 @@ class LocalExecutor final : public ActionExecutor {
         co_return done;
     }
 
-    // The request is taken back first: it asks for one restart. The rules start the server again.
     // A test that cannot be made is no obstacle.
     asio::awaitable<Result<void>> check_next_start() {
         const auto test = [this] { return server::test_start(config_.server, config_.state_dir); };
@@ -301,6 +300,7 @@ class LocalExecutor final : public ActionExecutor {
                        "correct that, and repeat the command");
     }
 
+    // The request is taken back first: it asks for one restart. The rules start the server again.
     asio::awaitable<Result<std::string>> restart(server::Site& site, const View& view) {
         if (dry_run_) co_return "would stop the local server, and start it again";
         const auto serving = primaries(view, cluster_system(view));
