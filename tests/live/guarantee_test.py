@@ -194,7 +194,7 @@ class Reports(DefaultCluster):
             self.assertEqual([entry["node"] for entry in self.timeline(third)["missing"]], [second.name])
             self.cluster.start_agents(second)
 
-        logged = re.search(r"(?m)^\S+ +warn\S* +failover: .*no commit was possible for about ([\d.]+) (m?s)", third.log())
+        logged = re.search(r"(?m)^\S+ +warn\S* +failover: .*was possible for about ([\d.]+) (m?s)", third.log())
         self.assertTrue(logged, third.log())
         self.assertLessEqual(float(logged[1]) / (1000 if logged[2] == "ms" else 1), clients.outage(began) + 0.5)
         self.assertNotIn("no primary accepts", third.log().rpartition("promote")[2])

@@ -12,43 +12,43 @@
 namespace pgcm::sim {
 
 enum class FaultKind {
-    crash_server,       // kill -9 of the postmaster and all
-    crash_agent,        // kill -9; started again after `lasts`
-    restart_agent,      // an upgrade: SIGTERM, started again at once
-    crash_host,         // power off; boots after `lasts`
-    pause_agent,        // SIGSTOP of the agent alone
-    pause_host,         // SIGSTOP of all of the node: clocks run on
-    suspend_host,       // the hypervisor stops it, clocks and all
-    cut,                // links from `node` to `other` carry nothing
-    cut_both,           // both ways
-    isolate,            // node from all others
-    slow,               // the links of a node delay and lose
-    jump_clock,         // the wall clock is set
-    crowd,              // the connection slots are used up, those for replication too
-    disk_full,          // nothing can be written
-    disk_stuck,         // nothing comes back
-    slow_disk,          // what is written is on disk a second and a half later
-    slow_stop,          // the server takes long to stop
-    slow_start,         // and to start
-    slow_replay,        // and to replay
-    operator_restart,   // pg_ctl restart by hand
-    operator_stop,      // pg_ctl stop by hand
-    operator_start,     // pg_ctl start by hand, of a server that is down
-    kill_sessions,      // pg_terminate_backend of all sessions of pgcm
-    kill_all_sessions,  // of all voters, one after the other
-    forget,             // the agent's state file is gone, and it is started again
-    lose_host,          // power off for good: nobody brings it back
-    lose_agent,         // kill -9, and nobody starts it again
-    forge_refusals,     // a firewall answers for `node` that its ports are closed
-    pause_cluster,      // pgcm pause; resumed after `lasts`, or over by itself then
-    switchover,         // pgcm switchover --to `other`, given up after `lasts`
-    change_members,     // pgcm join, remove or witness with `other`, begun on `node`
-    pgcm_promote,       // by hand on `node`, as are those that follow; nothing is forced
-    pgcm_demote,        // with a method of its own where `other` is odd
+    crash_server,        // kill -9 of the postmaster and all
+    crash_agent,         // kill -9; started again after `lasts`
+    restart_agent,       // an upgrade: SIGTERM, started again at once
+    crash_host,          // power off; boots after `lasts`
+    pause_agent,         // SIGSTOP of the agent alone
+    pause_host,          // SIGSTOP of all of the node: clocks run on
+    suspend_host,        // the hypervisor stops it, clocks and all
+    cut,                 // links from `node` to `other` carry nothing
+    cut_both,            // both ways
+    isolate,             // node from all others
+    slow,                // the links of a node delay and lose
+    jump_clock,          // the wall clock is set
+    crowd,               // the connection slots are used up, those for replication too
+    disk_full,           // nothing can be written
+    disk_stuck,          // nothing comes back
+    slow_disk,           // what is written is on disk a second and a half later
+    slow_stop,           // the server takes long to stop
+    slow_start,          // and to start
+    slow_replay,         // and to replay
+    operator_restart,    // pg_ctl restart by hand
+    operator_stop,       // pg_ctl stop by hand
+    operator_start,      // pg_ctl start by hand, of a server that is down
+    kill_sessions,       // pg_terminate_backend of all sessions of pgcm
+    kill_all_sessions,   // of all voters, one after the other
+    forget,              // the agent's state file is gone, and it is started again
+    lose_host,           // power off for good: nobody brings it back
+    lose_agent,          // kill -9, and nobody starts it again
+    forge_refusals,      // a firewall answers for `node` that its ports are closed
+    stall_checkpointer,  // commits do not begin to wait for the first synchronous_standby_names
+    pause_cluster,       // pgcm pause; resumed after `lasts`, or over by itself then
+    switchover,          // pgcm switchover --to `other`, given up after `lasts`
+    change_members,      // pgcm join, remove or witness with `other`, begun on `node`
+    pgcm_promote,        // by hand on `node`, as are those that follow; nothing is forced
+    pgcm_demote,         // with a method of its own where `other` is odd
     pgcm_follow,
     change_rules,          // pgcm config set, begun on `node`; `other` is a RuleChange
     kill_command,          // of the membership change in progress, which is run again after `lasts`
-    stall_checkpointer,    // commits do not begin to wait for the first synchronous_standby_names
     abandon,               // the host is never repaired; `other` is an Abandoned
     stall_stream,          // the replication connection of `node` stays open, but delivers nothing
     crash_postmaster,      // kill -9 of it alone; a busy backend stays
