@@ -333,7 +333,8 @@ class Recover(EtcdScenario):
         self.etcd.kill()
         self.cluster.lose_host(self.primary)
         self.cluster.pgcm(survivor, "recover", "--yes", seconds=120).expect(0)
-        until("a healthy survivor", lambda: self.cluster.pgcm(survivor, "status").code == 0)
+        until("the survivor lacks only a standby",
+              lambda: [alert["code"] for alert in self.cluster.status(survivor)["alerts"]] == ["no_standby"])
         self.assertEqual(self.cluster.pgcm(survivor, "config", "show", "--json").json["lease"]["etcd"], [])
 
 
