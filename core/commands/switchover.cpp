@@ -98,7 +98,8 @@ class SwitchoverCommand {
 
     // The deciding cause is the message, and the hint has the others.
     tl::unexpected<Error> refusal(const std::string& what, Reasons reasons) const {
-        std::ranges::stable_partition(reasons, [this](const Reason& reason) { return concerns_cluster(reason); });
+        std::stable_partition(reasons.begin(), reasons.end(),
+                              [this](const Reason& reason) { return concerns_cluster(reason); });
         const Reasons others{reasons.begin() + 1, reasons.end()};
         return fail(ErrorCode::refused, what + ": " + told(reasons.front()),
                     "resolve this first; see `pgcm status`" + (others.empty() ? "" : ". Also: " + told(others)));
@@ -120,7 +121,8 @@ class SwitchoverCommand {
         }
         if (reasons.empty()) return fail(ErrorCode::refused, what + ": there is none", "add one with `pgcm join`");
 
-        std::ranges::stable_partition(reasons, [](const Reason& reason) { return reason.rule != Rule::not_accepting; });
+        std::stable_partition(reasons.begin(), reasons.end(),
+                              [](const Reason& reason) { return reason.rule != Rule::not_accepting; });
         return refusal(what, std::move(reasons));
     }
 

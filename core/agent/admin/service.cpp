@@ -226,7 +226,7 @@ asio::awaitable<Result<std::string>> AdminService::test_start(Fields changes) {
     }
 
     const auto test = [server = config_.server, state_dir = config_.state_dir, parsed]() -> Result<std::string> {
-        const auto error = server::test_start(server, state_dir, parsed);
+        auto error = server::test_start(server, state_dir, parsed);
         if (!error) return error;
         if (!error->empty() && server::test_start(server, state_dir).value_or("") == *error)
             return fail("it would not start without the change either: " + *error);
