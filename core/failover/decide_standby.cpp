@@ -253,7 +253,8 @@ bool shows_missing_wal(const Reason& reason) {
 // The best standby cannot get the lease. Once this one has all of its WAL, the election passes it over.
 void catch_up_if_cut_off(DecisionContext& context, const Observation& best) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!reports_no_majority(best, view, policy)) return;
+    // It is also the best while the position of this standby, which may have more, is unknown after a start.
+    if (!reports_no_majority(best, view, policy) || !position(local)) return;
 
     if (state.parted_from == best.node)
         context.decision.says.abstains = true;

@@ -118,12 +118,20 @@ asio::awaitable<Result<void>> compare_wal(Site& site, ServerConnection& primary,
     if (theirs->timeline == end->timeline && theirs->lsn && *theirs->lsn < end->lsn)
         co_return fail(ErrorCode::parted,
                        fmt::format("the local server has {}, and {} has less", reached, primary.called()), hint);
+
+    // A standby with less WAL either refuses at once, because its history differs, or waits for WAL that may never
+    // come.
+    bool has_less = false;
+    if (theirs->in_recovery) has_less = !co_await await_wal(site, primary, end->lsn, 0ms);
+    auto their_site = site;
+    if (has_less) their_site.command_timeout = std::min<milliseconds>(site.command_timeout, 2s);
+
     postgres::Failure failure;
     bool removed = false;
     for (const auto from : end->beginnings()) {
         using namespace asio::experimental::awaitable_operators;
         auto ours = read_wal(site, site.local, *end, from);
-        auto of_primary = read_wal(site, primary.conninfo(), *end, from);
+        auto of_primary = read_wal(their_site, primary.conninfo(), *end, from);
         const auto both = co_await (std::move(ours) && std::move(of_primary));
         const auto& here = std::get<0>(both);
         const auto& there = std::get<1>(both);
@@ -142,6 +150,8 @@ asio::awaitable<Result<void>> compare_wal(Site& site, ServerConnection& primary,
         if (failure.sqlstate != undefined_file) break;
         removed = from == end->beginnings().back();
     }
+    if (has_less && failure.reach == Reach::stalled)
+        co_return fail(ErrorCode::timeout, fmt::format("{} has less WAL than the local server", primary.called()));
     // Nothing streams from there to this standby any more, so that it is rebuilt, as one that has parted.
     if (removed && !end->restores)
         co_return fail(ErrorCode::parted, fmt::format("{} has already removed the {}", primary.called(), reached),

@@ -151,6 +151,11 @@ TEST_F(Contact, WithoutPromisesOnlyAfterCatchingUpWithIt) {
     says("c", "no_majority");
     EXPECT_EQ(decide().actions, (std::vector{Action{ActionKind::follow, called("c"), {}}}));
 
+    const auto running = b();
+    b().received = b().replayed = std::nullopt;
+    EXPECT_FALSE(plans(ActionKind::follow));
+    b() = running;
+
     state.parted_from = called("c");
     EXPECT_TRUE(status().abstains && decide().actions.empty());
     state.parted_from.reset();

@@ -30,6 +30,27 @@ class OperationsTest : public test::TwoNodes {
     }
 };
 
+// The agent stands in no election until this ends.
+TEST_F(OperationsTest, DoesNotWaitForAStandbyThatHasLessWal) {
+    clone_p2();
+    p2.ask("ALTER SYSTEM SET primary_conninfo = ''");
+    p2.ask("SELECT pg_reload_conf()");
+    p1.wait_for("SELECT count(*) FROM pg_stat_replication", "0");
+    p1.ask("INSERT INTO t VALUES (2)");
+    shut_down(p1);
+    ASSERT_TRUE(write_file(p1.data_dir + "/standby.signal", ""));
+    p1.start();
+
+    FollowRequest request{p2.node, p2.conninfo(), ""};
+    request.of_candidate = true;
+    auto site = p1.site();
+    site.command_timeout = 1h;
+    const auto report = loop.wait(follow(site, request));
+    ASSERT_FALSE(report);
+    EXPECT_EQ(report.error().code, ErrorCode::timeout);
+    EXPECT_TRUE(report.error().what.ends_with("has less WAL than the local server")) << report.error().what;
+}
+
 TEST_F(OperationsTest, FollowsAPrimaryThatIsFull) {
     clone_p2();
     p2.ask("ALTER SYSTEM SET primary_conninfo = ''");
