@@ -107,7 +107,7 @@ class Relaxed(TwoNodes):
         self.assert_primary_continues()
         status = self.cluster.status(self.primary)
         self.assertEqual((status["verdict"], [(alert["code"], alert["node"]) for alert in status["alerts"]]),
-                         ("degraded", [("witness_unreachable", "etcd")]))
+                         ("degraded", [("witness_unreachable", "etcd"), ("failover_impossible", self.primary.name)]))
         self.cluster.pgcm(self.standby, "switchover", "--to", self.standby.name, "--yes").expect(5)
         self.assertEqual(self.assert_heals(self.primary), [])
 

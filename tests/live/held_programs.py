@@ -10,6 +10,7 @@ WAITING = """#!/bin/sh
 here={place}
 pause() {{ : >"$here/in.$1.$$"; while [ -e "$here/$1" ]; do sleep 0.02; done; rm -f "$here/in.$1.$$"; }}
 name={name}
+case "$*" in *external_pid_file=pid*) exec {real}/{name} "$@" ;; esac  # a test start, in a directory of its own
 case {name}$1 in
   postgres-C) exec {real}/{name} "$@" ;;
   postgres-D) name=start ;;
