@@ -47,7 +47,7 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
       again_(io),
       host_tick_(io) {
     if (!options_.acts) return;
-    local_node_.emplace(config_, around_.clock, options_.dry_run, around_.progress);
+    local_node_.emplace(config_, around_.clock, options_.dry_run, [this](const Step& step) { report_step(step); });
     action_executor_ = local_node_->action_executor(observer_.resolver());
     action_executor_->poolers = &poolers_;
     if (failover_.lease() != nullptr) {
@@ -73,6 +73,7 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
     host_checks_.emplace(io, config_);
     if (!options_.once)
         node_checker_.emplace(io.get_executor(), config_, around_.clock, observer_, local_node_->data());
+    if (!options_.once && !config_.network.virtual_ip.empty()) virtual_ip_.emplace(config_, around_.clock, around_.log);
     hooks_ = std::make_unique<Hooks>(io.get_executor(), config_, around_.clock,
                                      [this](Level level, const std::string& text, const Facts& facts) {
                                          around_.log.say(level, "hook", text, facts);
@@ -105,7 +106,7 @@ View Agent::look() {
 }
 
 std::string Agent::status_message() const {
-    auto message = hba_updater_.with_report(failover_.remark());
+    auto message = with_virtual_ip(hba_updater_.with_report(failover_.remark()), config_.network.virtual_ip);
     if (resumed_ && knows_pause([this](const Pause& pause) { return pause.since == *resumed_; }))
         message = with_resumed(std::move(message), *resumed_);
     if (last_view_) {
@@ -160,6 +161,7 @@ failover::Output Agent::step(failover::Learned learned) {
     }
     if (output.turn) publish(*output.turn);
     if (output.turn) poolers_.observe(output.turn->view);
+    if (output.turn && virtual_ip_) virtual_ip_->observe(output.turn->view);
     if (output.turn && node_checker_) node_checker_->observe(output.turn->view, working_ > 0 || output.begin);
     if (output.state) write_state(*output.state);
     if (options_.for_real()) {

@@ -14,6 +14,7 @@
 #include "agent/outage_meter.hpp"
 #include "agent/publish.hpp"
 #include "agent/slot_keeper.hpp"
+#include "agent/virtual_ip/keeper.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
 #include "os/lock.hpp"
@@ -89,6 +90,8 @@ class Agent {
     void begin_work(asio::awaitable<void> work, std::optional<Action> action = {});
     void after_work();
     asio::awaitable<void> perform(Action action, View view);  // leaves `ended_`
+    void report_step(const Step& step);
+    void probe_local_now();
     void tell_end(const failover::ActionEnded& ended);
     asio::awaitable<void> fence(Action action, failover::GuardTimes times);
     asio::awaitable<bool> permitted(const Action& action);
@@ -128,9 +131,10 @@ class Agent {
     std::string told_;                                      // change_key() of the last turn that was told
     std::map<std::string, std::optional<Alert>> standing_;  // alerts, and reasons without one, of that turn
     AlertFilter alert_filter_;
-    std::optional<HostChecks> host_checks_;    // empty where nothing is acted on
-    std::optional<SlotKeeper> slot_keeper_;    // empty unless it acts, and stays for longer than one turn
-    std::optional<NodeChecker> node_checker_;  // likewise
+    std::optional<HostChecks> host_checks_;      // empty where nothing is acted on
+    std::optional<SlotKeeper> slot_keeper_;      // empty unless it acts, and stays for longer than one turn
+    std::optional<NodeChecker> node_checker_;    // likewise
+    std::optional<VirtualIpKeeper> virtual_ip_;  // likewise, and only with network.virtual_ip
     OutageMeter outage_;
     BootTime promoted_at_{};  // when the last promotion of the local server ended
     const std::shared_ptr<const Policy> shared_policy_ = std::make_shared<const Policy>(config_.policy);  // for HTTP

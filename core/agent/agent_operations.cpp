@@ -53,6 +53,19 @@ void Agent::begin(const failover::Output& output) {
     if (options_.for_real() && !options_.once && output.turn) keep_slots(output.turn->view);
 }
 
+// Poolers, health checks and the virtual address follow the probes, and must not wait for the checkpoint that ends a
+// promotion.
+void Agent::report_step(const Step& step) {
+    if (around_.progress) around_.progress(step);
+    const bool promotes = failover_.state().operation == name_of(ActionKind::promote);
+    if (promotes && step.name == "mark" && step.state == StepState::done && !stopping_) probe_local_now();
+}
+
+void Agent::probe_local_now() {
+    probes_awaited_until_ = around_.clock.now() + config_.policy.probe_timeout;
+    observer_.prober().kick(*config_.local);
+}
+
 // The target of a switchover opens the sessions of its promotion while the old primary still runs.
 void Agent::warm_up_for_switchover(const failover::Turn& turn) {
     const auto& view = turn.view;

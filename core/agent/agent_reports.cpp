@@ -85,9 +85,7 @@ void Agent::tell_outage(const View& view) {
     if (outage_.is_in_outage() && view.at < promoted_at_ + longest_commit_poll) {
         commit_poll_.expires_after(commit_poll_interval);
         commit_poll_.async_wait([this](const boost::system::error_code& cancelled) {
-            if (cancelled || stopping_) return;
-            probes_awaited_until_ = around_.clock.now() + config_.policy.probe_timeout;
-            observer_.prober().kick(*config_.local);
+            if (!cancelled && !stopping_) probe_local_now();
         });
     }
     if (!outage || outage->to != view.local) return;
@@ -136,6 +134,8 @@ Alerts Agent::own_alerts() const {
     if (around_.guard != nullptr && !around_.guard->alive()) add(AlertCode::guard_missing, Severity::critical);
     if (const auto problem = poolers_.problem())
         add(AlertCode::pooler_failed, Severity::warning, {{"message", *problem}});
+    if (const auto problem = virtual_ip_ ? virtual_ip_->problem() : std::nullopt)
+        add(AlertCode::virtual_ip_failed, Severity::warning, {{"message", *problem}});
     if (const auto& veto = failover_.state().vetoed)
         add(AlertCode::hook_vetoed, Severity::warning, {{"message", *veto}});
     if (hooks_ && hooks_->failure()) {

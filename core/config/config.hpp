@@ -62,11 +62,12 @@ struct Lease {
     bool operator==(const Lease&) const = default;
 };
 
-// How the local network is judged; without any of the three it counts as up.
+// Without an interface, a command and arbiters, the local network counts as up.
 struct Network {
     std::string interface;
     Command command;                    // server.commands.network is always the same one
     std::vector<std::string> arbiters;  // "host:port"
+    std::string virtual_ip{};           // an address for the primary's host; empty: none
     bool operator==(const Network&) const = default;
 };
 

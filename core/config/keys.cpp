@@ -120,6 +120,7 @@ void list_service(Keys& keys, Config& config) {
     keys.command("command", config.network.command);
     keys.text("expect", config.network.command.expect);
     keys.texts("arbiters", config.network.arbiters);
+    keys.rare_text("virtual_ip", config.network.virtual_ip);
     keys.section("serve");
     keys.text_or_texts("listen", config.serve.listen);
     keys.path("cert", config.serve.cert);

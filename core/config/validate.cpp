@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
+#include <boost/asio/ip/address.hpp>
 #include <boost/crc.hpp>
 
 #include "config/etcd.hpp"
@@ -378,6 +379,23 @@ void validate_network(Reader& reader, Network& network, Commands& commands) {
     commands.network = network.command;
 }
 
+void validate_virtual_ip(Reader& reader, Config& config) {
+    auto& text = config.network.virtual_ip;
+    if (text.empty()) return;
+
+    boost::system::error_code invalid;
+    const auto address = boost::asio::ip::make_address(text, invalid);
+    if (invalid || address.is_unspecified() || address.is_multicast() || address.is_loopback() ||
+        text.find('%') != std::string::npos)
+        return reader.fail("network.virtual_ip", toml_string(text) + " is not an address that a host can take",
+                           "write an unused address of the nodes' subnet, without a prefix length: \"10.0.0.9\"");
+
+    text = address.to_string();
+    for (const auto& node : config.nodes)
+        if (std::ranges::count(node.conninfo.addresses(), text, &Address::host) > 0)
+            reader.fail("network.virtual_ip", "is the address of node " + node.name.str(), "choose an unused address");
+}
+
 std::string wrong_listen(std::string_view text) {
     constexpr std::string_view unix_prefix = "unix:";
     constexpr std::size_t max_path = 107;  // sizeof(sockaddr_un::sun_path) on Linux without the closing NUL
@@ -433,6 +451,7 @@ void validate_server(Reader& reader, Config& config) {
     const auto& status = config.server.commands.status;
     if (status.empty() && !status.expect.empty()) reader.fail("commands.status_expect", "requires commands.status");
     validate_network(reader, config.network, config.server.commands);
+    validate_virtual_ip(reader, config);
     validate_serve(reader, config.serve);
     if (config.state_dir.empty()) reader.fail("state.dir", "is empty");
 }

@@ -18,7 +18,8 @@ constexpr std::array host_alerts{AlertCode::server_exited,       AlertCode::star
                                  AlertCode::hook_vetoed,         AlertCode::pooler_failed,
                                  AlertCode::state_unwritable,    AlertCode::guard_missing,
                                  AlertCode::disk_full,           AlertCode::binary_replaced,
-                                 AlertCode::wal_unarchived,      AlertCode::wal_diverged};
+                                 AlertCode::wal_unarchived,      AlertCode::wal_diverged,
+                                 AlertCode::virtual_ip_failed};
 
 constexpr std::string_view witnesses_key = "no_login";
 // A message that does not fit is lost as a whole, and with it the agent's promises. This covers the comment around it,

@@ -67,6 +67,7 @@ enum class AlertCode {
     certificate_expires,
     configuration_rejected,
     upgrade_unfinished,
+    virtual_ip_failed,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

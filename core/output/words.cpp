@@ -370,7 +370,7 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "`pgcm promote --force` there"},
     {AlertCode::failover_impossible,
      "a failover may be impossible if the primary {node|of this cluster} is lost now[: {message}]; `pgcm elect "
-     "--without NODE` explains it"},
+     "--without {node|NODE}` explains it"},
     {AlertCode::commits_not_durable,
      "{setting|synchronous_commit} is {value|weakened}[ for {scope}] on {node|a node}, so a failover or a crash can "
      "lose acknowledged commits; turn it on with `pgcm settings`, ALTER ROLE or ALTER DATABASE"},
@@ -399,6 +399,9 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::upgrade_unfinished,
      "a major upgrade is unfinished on {node|a node}, which keeps both copies of the data; run `pgcm upgrade "
      "--finish` when no rollback is needed"},
+    {AlertCode::virtual_ip_failed,
+     "the virtual IP address may not follow the primary[: {message}]; check network.virtual_ip and the log of the "
+     "agent on {node|each node}"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({
@@ -491,7 +494,7 @@ std::string words(const Alert& alert) {
     const auto semicolon = pattern.rfind(';');
     const auto advice = special_advice(alert).value_or(pattern.substr(semicolon));
     return fill(pattern.substr(0, semicolon), alert.node, facts_to_tell(alert)) +
-           hint_for_instance(std::string{advice}, alert.instance);
+           fill(hint_for_instance(std::string{advice}, alert.instance), alert.node, {});
 }
 
 std::string words(const Action& action) {

@@ -83,7 +83,12 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::wal_diverged, {"warning"}},
     {AlertCode::maintenance, {"notice", "The fact \"why\" has the requester and the reason."}},
     {AlertCode::operation_planned, {"notice", "The facts are title, by, state, and not_before or step."}},
-    {AlertCode::pooler_failed, {"warning", "For 3 s it was unreachable, was not repointed, or lacked a node's file."}},
+    {AlertCode::pooler_failed,
+     {"warning",
+      "For 3 s it was unreachable, was not repointed, lacked a node's file, had an entry that does not follow the "
+      "primary, or shared its address with another process."}},
+    {AlertCode::virtual_ip_failed,
+     {"warning", "This agent cannot assign the address, or another agent is configured without it."}},
     {AlertCode::failover_impossible,
      {"warning", "Not while the cluster is paused, in manual mode, or if its configuration tolerates no failure."}},
     {AlertCode::commits_not_durable,

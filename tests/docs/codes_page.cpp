@@ -40,9 +40,9 @@ warning that the cluster is degraded.
 With only notices it is healthy.
 .Pp
 Only a node's own agent reports
-.Cm network_down , state_unreadable , operation_failed , hook_failed
+.Cm network_down , state_unreadable
 and
-.Cm hook_vetoed .
+.Cm hook_failed .
 It publishes the other alerts of its host to all nodes, which show them as
 warnings at most.
 {alerts}.Sh REASON CODES

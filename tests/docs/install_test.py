@@ -29,6 +29,7 @@ OTHERS = {
     "share/doc/pgcm/examples/shell/cron",
     "share/doc/pgcm/examples/all-clusters.conf",
     "share/doc/pgcm/examples/haproxy/haproxy.cfg",
+    "share/doc/pgcm/examples/virtual-ip.conf",
     "share/doc/pgcm/examples/prometheus/grafana.json",
     "share/doc/pgcm/examples/prometheus/pgcm.rules.test.yml",
     "share/doc/pgcm/examples/prometheus/pgcm.rules.yml",

@@ -1,7 +1,7 @@
 # All servers run and stream, but commits could be lost, or a server would not come back.
 cluster sync=quorum strict=yes
   a primary 0/5000 sync='ANY 1 ("b", "c")' synchronous_commit=off unarchived=90s says='notice=upgrade_unfinished'
-  b standby 0/5000 follows a says='alert=start_would_fail alert=configuration_rejected alert=certificate_expires'
+  b standby 0/5000 follows a says='alert=start_would_fail alert=configuration_rejected alert=certificate_expires alert=virtual_ip_failed'
   c standby 0/5000 follows a says='alert=replication_refused alert=check_failed alert=server_exited alert=operation_failed'
 at 1s alerts
 at 1s without b a
@@ -15,6 +15,7 @@ at 1s alerts: degraded
     warning   start_would_fail        b
     warning   configuration_rejected  b
     warning   certificate_expires     b
+    warning   virtual_ip_failed       b
     warning   server_exited           c
     warning   operation_failed        c
     warning   replication_refused     c
@@ -30,6 +31,7 @@ at 3s alerts: degraded
     warning   start_would_fail        b
     warning   configuration_rejected  b
     warning   certificate_expires     b
+    warning   virtual_ip_failed       b
     warning   agent_cannot_connect    b  server c
     warning   server_exited           c
     warning   operation_failed        c

@@ -173,6 +173,12 @@ const Case cases[] = {
      "f:10:13: network.interface: \"eth0/1\" is not a valid interface name | list the interfaces with: ip link"},
     {"arbiter", "[network]\narbiters = [\"gateway\"]\n",
      "f:10:12: network.arbiters: \"gateway\" has no port | write \"gateway:22\""},
+    {"virtual_ip_with_prefix", "[network]\nvirtual_ip = \"10.0.0.9/24\"\n",
+     "f:10:14: network.virtual_ip: \"10.0.0.9/24\" is not an address that a host can take | write an unused address "
+     "of the nodes' subnet, without a prefix length: \"10.0.0.9\""},
+    {"virtual_ip_of_a_node",
+     "[network]\nvirtual_ip = \"FD00::3\"\n[[node]]\nname = \"p3\"\nconninfo = \"host=fd00::3\"\n",
+     "f:10:14: network.virtual_ip: is the address of node p3 | choose an unused address"},
     // the service
     {"listen_without_port", "[serve]\nlisten = \"localhost\"\n",
      "f:10:10: serve.listen: \"localhost\" has no port | write \"127.0.0.1:9889\", \"[::1]:9889\" or "
