@@ -46,7 +46,7 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --at | --bin-dir | --set | --reset | --without)
+            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --keep | --via | --tcp-timeout | --at | --bin-dir | --set | --reset | --without)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
                 ((++i < COMP_CWORD)) || continue
                 [[ $word == -c || $word == --config ]] && config=--config=${COMP_WORDS[i]/#\~/$HOME}
@@ -61,7 +61,7 @@ _pgcm() {
         -c | --config | --http-config | --view | --replay | --journal | --export | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file) _pgcm_files "$cur"; return ;;
         -I | --instance) _pgcm_offer "$cur" < <(_pgcm_instances); return ;;
         --pgdata | --output | --dir | --bin-dir) _pgcm_files "$cur" -d; return ;;
-        --format) _pgcm_offer "$cur" < <(printf '%s\n' libpq uri jdbc); return ;;
+        --format) _pgcm_offer "$cur" < <(printf '%s\n' libpq uri jdbc asyncpg); return ;;
         --color) _pgcm_offer "$cur" < <(printf '%s\n' auto always never); return ;;
         --method) _pgcm_offer "$cur" < <(printf '%s\n' auto rewind basebackup pgbackrest barman); return ;;
         --durability) _pgcm_offer "$cur" < <(printf '%s\n' auto strict relaxed async); return ;;
@@ -73,7 +73,7 @@ _pgcm() {
         --without) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
         --to) [[ $command == upgrade ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
         --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position | --reset) return ;;
-        --dbname | --user | --bind | --database | --at | --set | --http-port | --etcd) return ;;
+        --dbname | --user | --bind | --database | --keep | --via | --tcp-timeout | --at | --set | --http-port | --etcd) return ;;
     esac
 
     if [[ $cur == -* ]]; then
@@ -97,7 +97,7 @@ _pgcm() {
             watch) flags="--once -n --dry-run" ;;
             serve) flags="--listen --http-config" ;;
             history) flags="--since --timeline --local --explain --story --export --journal" ;;
-            dsn) flags="--format --readers --pooler --dbname --user" ;;
+            dsn) flags="--format --readers --pooler --via --tcp-timeout --dbname --user" ;;
             operation) flags="--wait --cancel -n --dry-run" ;;
             upgrade) flags="--to --check --bin-dir --set --rollback --finish --abandon -n --dry-run -y --yes" ;;
         esac
@@ -106,7 +106,7 @@ _pgcm() {
             'config set' | 'config unset' | 'witness add' | 'pooler add' | 'pooler remove') flags="-n --dry-run" ;;
             'config monitor') flags="--address -n --dry-run -y --yes" ;;
             'config haproxy') flags="--bind" ;;
-            'config pgbouncer') flags="--output --dir --database -n --dry-run" ;;
+            'config pgbouncer') flags="--output --dir --database --keep -n --dry-run" ;;
             'witness remove' | 'hba remove') flags="-n --dry-run -y --yes" ;;
             'hba add') flags="--position -n --dry-run -y --yes" ;;
         esac

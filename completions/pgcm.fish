@@ -10,7 +10,7 @@ function __pgcm_words
         end
         switch $token
             case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --addresses --pgdata --durability --position \
-                --format --dbname --user --bind --output --dir --database --at --bin-dir --set --reset --without -I --instance --http-port --http-config \
+                --format --dbname --user --bind --output --dir --database --keep --via --tcp-timeout --at --bin-dir --set --reset --without -I --instance --http-port --http-config \
                 --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file
                 set value yes
             case '-*'
@@ -152,9 +152,11 @@ complete -c pgcm -n '__pgcm_at switchover' -l at -x -d 'Schedule it, e.g. 02:00 
 complete -c pgcm -n '__pgcm_at switchover' -l cancel -d 'Cancel the scheduled switchover'
 complete -c pgcm -n '__pgcm_at pause' -l why -x -d 'Reason, shown by pgcm status'
 complete -c pgcm -n '__pgcm_at pause' -l for -x -d 'End the pause after this time'
-complete -c pgcm -n '__pgcm_at dsn' -l format -x -a 'libpq uri jdbc' -d 'Syntax of the connection string'
+complete -c pgcm -n '__pgcm_at dsn' -l format -x -a 'libpq uri jdbc asyncpg' -d 'Syntax of the connection string'
 complete -c pgcm -n '__pgcm_at dsn' -l readers -d 'For read-only clients, which prefer a standby'
 complete -c pgcm -n '__pgcm_at dsn' -l pooler -d 'Through the poolers'
+complete -c pgcm -n '__pgcm_at dsn' -l via -x -d 'Through a load balancer or a virtual IP address'
+complete -c pgcm -n '__pgcm_at dsn' -l tcp-timeout -x -d 'Give up on a silent server after this time'
 complete -c pgcm -n '__pgcm_at dsn' -l dbname -x -d "The application's database"
 complete -c pgcm -n '__pgcm_at dsn' -l user -x -d "The application's role"
 complete -c pgcm -n '__pgcm_at operation' -l wait -d 'Report its progress until it ends'
@@ -194,7 +196,8 @@ complete -c pgcm -n '__pgcm_at config monitor' -l address -x -d 'Admit this addr
 complete -c pgcm -n '__pgcm_needs_part config' -a pgbouncer -d 'Print pgbouncer.ini for this cluster, or write the file of each node'
 complete -c pgcm -n '__pgcm_at config pgbouncer' -l output -x -a '(__fish_complete_directories)' -d 'Write the file of each node here'
 complete -c pgcm -n '__pgcm_at config pgbouncer' -l dir -x -a '(__fish_complete_directories)' -d 'Where PgBouncer has the files'
-complete -c pgcm -n '__pgcm_at config pgbouncer' -l database -x -d 'Only this database; may be repeated'
+complete -c pgcm -n '__pgcm_at config pgbouncer' -l database -x -d 'A database that follows the primary; may be repeated'
+complete -c pgcm -n '__pgcm_at config pgbouncer' -l keep -x -d 'An entry of pgbouncer.ini that stays; may be repeated'
 
 complete -c pgcm -n '__pgcm_needs_part witness' -a add -d 'Add a witness'
 complete -c pgcm -n '__pgcm_needs_part witness' -a remove -d 'Remove a witness'

@@ -17,6 +17,7 @@
 #include "bootstrap/programs.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
+#include "commands/poolers.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
 #include "os/clock.hpp"
@@ -415,7 +416,7 @@ class Join {
         return steps_->write_hba_block(hba_block_);
     }
 
-    // Runs pgcm as the server's owner, and reports its steps as ours.
+    // Runs pgcm as the server's owner, and reports its steps as ours. Returns what it has left to the operator.
     StepResult as_agent(const std::vector<std::string>& words) const {
         Invocation pgcm;
         pgcm.argv = {own_program(), "--config", request_.config_file, "--json"};
@@ -424,14 +425,16 @@ class Join {
         pgcm.run_as = server_.owner;
         pgcm.timeout = 24h * 365;  // each of its steps has a limit
         std::optional<Error> wrong;
+        std::string left_to_do;
         pgcm.on_line = [&](std::string_view line) {
-            if (auto step = output::read_step(line); step && request_.progress && step->state == StepState::running)
-                request_.progress(*step);
+            const auto step = output::read_step(line);
+            if (step && request_.progress && step->state == StepState::running) request_.progress(*step);
+            if (step && step->name == commands::pooler_files_step) left_to_do = step->detail;
             if (auto error = output::read_error(line)) wrong = std::move(error);
         };
         const auto ended = wait_for(pgcm);
         if (!ended) return fail(ended.error());
-        if (ended->ok()) return std::string{};
+        if (ended->ok()) return left_to_do;
         return fail(wrong.value_or(to_error(*ended, pgcm)));
     }
 

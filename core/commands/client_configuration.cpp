@@ -17,27 +17,50 @@ constexpr std::string_view haproxy_template =
     R"(# Written by `pgcm config haproxy`. Print it again after adding or removing a node.
 global
     maxconn 1000
+    user haproxy
+    group haproxy
+    # Check all servers at once after a start.
+    max-spread-checks 1
 
 defaults
     mode tcp
-    retries 3
+    option tcpka
     timeout connect 2s
     timeout client 1d
     timeout server 1d
     timeout check 2s
-    default-server inter 500ms fall 2 rise 1 on-marked-down shutdown-sessions
+    # A name that does not resolve leaves its server down until the next reload.
+    default-server init-addr libc,none
 
 listen primary
     bind {}
     option httpchk GET /primary
     http-check expect status 200
+    # After a start every server counts as up until its first check.
+    tcp-request connection reject unless {{ nbsrv(primary) eq 1 }}
+    # There is no other server, and a retry would keep the client from the next primary for a second.
+    retries 0
+    # `inter` must exceed the round trip to the nodes.
+    default-server inter 250ms fall 3 rise 1 on-marked-down shutdown-sessions
 {}
 listen standbys
     bind {}
     balance leastconn
+    option redispatch 1
     option httpchk GET /replica?lag=16MB&replication_state=streaming
     http-check expect status 200
+    # A standby that lags gets no new sessions, and keeps those it has. Those of a dead host end after 5 s.
+    srvtcpka-idle 2s
+    srvtcpka-intvl 1s
+    default-server inter 500ms fall 2 rise 1 tcp-ut 5s
 {})";
+
+// Long enough for a second keepalive after one was lost. A client then waits for connect_timeout too, if it tries the
+// dead host first.
+constexpr milliseconds server_tcp_timeout = 2500ms;
+// Behind a paused pooler, the first login of a pool waits.
+constexpr milliseconds pooler_tcp_timeout = 10s;
+constexpr std::int64_t longest_connect_timeout = 10;
 
 std::string bracketed(const Address& address) {
     const bool is_ipv6 = address.host.find(':') != std::string::npos;
@@ -56,7 +79,10 @@ std::string percent_encoded(const std::string& text) {
 }
 
 // A node in maintenance stays in the list for the primary, because a connection string outlives the maintenance.
-std::vector<Address> addresses_for(const config::Config& config, DsnTarget target) {
+std::vector<Address> addresses_for(const config::Config& config, const DsnRequest& request) {
+    if (request.via) return {*request.via};
+
+    const auto target = request.target;
     std::vector<Address> addresses;
     if (target == DsnTarget::poolers) {
         for (const auto& pooler : config.poolers) addresses.push_back(agent::pooler_address(pooler));
@@ -70,23 +96,52 @@ std::vector<Address> addresses_for(const config::Config& config, DsnTarget targe
 }
 
 postgres::Conninfo libpq_options(const DsnRequest& request, const std::string& sslmode) {
+    const auto timeout =
+        request.tcp_timeout.value_or(request.target == DsnTarget::poolers ? pooler_tcp_timeout : server_tcp_timeout);
+    const std::int64_t seconds = std::chrono::floor<std::chrono::seconds>(timeout).count();
+    const auto keepalive_period = std::to_string(std::max<std::int64_t>(seconds / 3, 1));
+
     postgres::Conninfo options;
     if (request.target != DsnTarget::poolers)
         options.set("target_session_attrs", request.target == DsnTarget::primary ? "read-write" : "prefer-standby");
-    // Behind a paused pooler, the first login of a pool waits.
-    return options.set("connect_timeout", request.target == DsnTarget::poolers ? "10" : "2").set("sslmode", sslmode);
+    options.set("connect_timeout", std::to_string(std::min(seconds, longest_connect_timeout)));
+    options.set("tcp_user_timeout", std::to_string(timeout.count()));
+    options.set("keepalives_idle", keepalive_period).set("keepalives_interval", keepalive_period);
+    return options.set("keepalives_count", "2").set("sslmode", sslmode);
+}
+
+using UriOptions = std::vector<std::pair<std::string, std::string>>;
+
+// Named prepared statements need PgBouncer 1.21.
+UriOptions jdbc_options(const DsnRequest& request, const std::string& sslmode) {
+    constexpr std::array server_types{"primary", "preferSecondary", ""};  // by DsnTarget
+    const bool is_pooled = request.target == DsnTarget::poolers;
+    return {{"targetServerType", server_types.at(static_cast<std::size_t>(request.target))},
+            {"loadBalanceHosts", request.target == DsnTarget::primary ? "" : "true"},
+            {"connectTimeout", is_pooled ? "10" : "2"},
+            {"tcpKeepAlive", "true"},
+            {"prepareThreshold", is_pooled ? "0" : ""},
+            {"sslmode", sslmode}};
+}
+
+// asyncpg sends every option that it does not know to the server, as a setting. It knows target_session_attrs from 0.28
+// on, and needs it only to choose among the nodes.
+UriOptions asyncpg_options(const DsnRequest& request, const postgres::Conninfo& libpq) {
+    return {{"target_session_attrs", request.via ? "" : libpq.get("target_session_attrs").value_or("")},
+            {"sslmode", libpq.get("sslmode").value_or("")}};
 }
 
 std::string uri_of(std::string_view scheme, const std::vector<Address>& addresses, const DsnRequest& request,
-                   std::vector<std::pair<std::string, std::string>> options) {
+                   UriOptions options) {
     if (!request.user.empty()) options.emplace_back("user", request.user);
     std::erase_if(options, [](const auto& option) { return option.second.empty(); });
     const auto assignment = [](const auto& option) { return option.first + "=" + percent_encoded(option.second); };
     const auto authority = [](const Address& address) {
         return bracketed({boost::replace_all_copy(percent_encoded(address.host), "%3A", ":"), address.port});
     };
-    return fmt::format("{}://{}/{}?{}", scheme, output::joined(addresses, authority, ","),
-                       percent_encoded(request.dbname), output::joined(options, assignment, "&"));
+    return fmt::format("{}://{}/{}{}{}", scheme, output::joined(addresses, authority, ","),
+                       percent_encoded(request.dbname), options.empty() ? "" : "?",
+                       output::joined(options, assignment, "&"));
 }
 
 // The port at which other hosts reach the health checks.
@@ -105,8 +160,8 @@ Result<std::string> health_port(const config::Config& config) {
 }  // namespace
 
 Result<std::string> client_dsn(const config::Config& config, const DsnRequest& request, DsnFormat format) {
-    const auto addresses = addresses_for(config, request.target);
-    if (addresses.empty() && request.target == DsnTarget::poolers)
+    const auto addresses = addresses_for(config, request);
+    if (config.poolers.empty() && request.target == DsnTarget::poolers)
         return fail(ErrorCode::usage, "the cluster has no pooler", "pgcm pooler add NAME CONNINFO");
     if (addresses.empty()) return fail(ErrorCode::usage, "no node takes readers", "pgcm alter NODE reads=true");
 
@@ -115,14 +170,9 @@ Result<std::string> client_dsn(const config::Config& config, const DsnRequest& r
     const auto sslmode = example.get("sslmode").value_or("");
     const auto options = libpq_options(request, sslmode);
     if (format == DsnFormat::uri) return uri_of("postgresql", addresses, request, options.pairs());
-    if (format == DsnFormat::jdbc) {
-        constexpr std::array server_types{"primary", "preferSecondary", ""};  // by DsnTarget
-        return uri_of("jdbc:postgresql", addresses, request,
-                      {{"targetServerType", server_types.at(static_cast<std::size_t>(request.target))},
-                       {"loadBalanceHosts", request.target == DsnTarget::primary ? "" : "true"},
-                       {"connectTimeout", options.get("connect_timeout").value_or("")},
-                       {"sslmode", sslmode}});
-    }
+    if (format == DsnFormat::jdbc) return uri_of("jdbc:postgresql", addresses, request, jdbc_options(request, sslmode));
+    if (format == DsnFormat::asyncpg)
+        return uri_of("postgresql", addresses, request, asyncpg_options(request, options));
 
     postgres::Conninfo conninfo;
     conninfo.set("host", output::joined(

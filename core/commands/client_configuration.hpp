@@ -4,12 +4,14 @@
 
 namespace pgcm::commands {
 
-enum class DsnFormat { libpq, uri, jdbc };
+enum class DsnFormat { libpq, uri, jdbc, asyncpg };
 enum class DsnTarget { primary, readers, poolers };
 
 struct DsnRequest {
     DsnTarget target = DsnTarget::primary;
-    std::string dbname{}, user{};  // empty: left out
+    std::string dbname{}, user{};               // empty: left out
+    std::optional<Address> via{};               // a load balancer or a virtual IP address, in place of the servers
+    std::optional<milliseconds> tcp_timeout{};  // after which a silent server counts as dead
 };
 
 // Error: usage, if the cluster has no such server.

@@ -3,10 +3,12 @@
 
 #include <algorithm>
 
+#include "agent/pooler/console.hpp"
 #include "commands/etcd_change.hpp"
 #include "commands/member_catalog.hpp"
 #include "commands/member_checks.hpp"
 #include "commands/member_versions.hpp"
+#include "commands/poolers.hpp"
 #include "commands/witness.hpp"
 #include "config/etcd.hpp"
 #include "config/moves.hpp"
@@ -86,6 +88,7 @@ class MembersCommand {
     Outcome carry_out_request() {
         auto done = plan_request();
         if (done) done = co_await check_connections();
+        if (done) done = co_await require_pooler_files();
         if (done) done = co_await check_cluster();
         if (done && request_.agree && !request_.dry_run)
             done = request_.agree(summary_ + consequences(config_.policy, target_.policy));
@@ -269,6 +272,26 @@ class MembersCommand {
                     fmt::format("could not log in to the witness {}: {}", witness.node.str(), witness.message),
                     "check its pg_hba.conf and the password file of this host, then run pgcm join again");
         co_return Result<void>{};
+    }
+
+    // The files are written from the membership, so a new node has none yet, and joins as nofailover.
+    Outcome require_pooler_files() {
+        const auto missing = co_await find_missing_pooler_file(original_, target_);
+        if (!missing || (!missing->is_certain && !request_.adds)) co_return Result<void>{};
+
+        const auto& node = missing->node.str();
+        const auto problem = fmt::format("pooler {} {} for {}", missing->pooler.str(),
+                                         missing->is_certain ? "has no file" : "could not be asked for its file", node);
+        const auto remedy = fmt::format("{}; then run: pgcm alter {} nofailover=false", agent::pooler_files_hint, node);
+        if (!request_.adds)
+            co_return fail(ErrorCode::refused, problem, "make this change with nofailover=true; " + remedy);
+
+        request_.adds->nofailover = true;
+        const auto& step = answer_.report.steps.emplace_back(
+            step_of(std::string{pooler_files_step}, "allow the promotion of " + node, StepState::skipped,
+                    fmt::format("{}, which therefore has nofailover = true: {}", problem, remedy)));
+        if (request_.progress) request_.progress(step);
+        co_return plan_request();
     }
 
     // A joining standby may still be catching up, so a join waits instead of being refused.

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "agent/pooler/console.hpp"
+#include "agent/pooler/checks.hpp"
 #include "commands/blocking_cluster.hpp"
 #include "config/transition.hpp"
 
@@ -10,6 +10,7 @@ namespace pgcm::commands {
 namespace {
 
 std::string node_at(const config::Config& config, const Address& address) {
+    if (address.host.empty()) return {};
     const auto node = std::ranges::find(config.nodes, address, agent::client_address);
     return node != config.nodes.end() ? node->name.str() : fmt::format("{}:{}", address.host, address.port);
 }
@@ -32,6 +33,48 @@ Result<void> check_not_in_file(const config::Config& config, const NodeName& nam
                 "edit its [[pooler]] on every node, and run: sudo systemctl reload pgcm-watch");
 }
 
+// The files of the nodes replace the entries of pgbouncer.ini, and must have been written from it.
+Result<void> check_entries_are_kept(const agent::PoolerState& before, const agent::PoolerState& after,
+                                    const config::Pooler& pooler) {
+    if (before.route.host.empty() && after.following.empty())
+        return fail(ErrorCode::refused,
+                    "the files of the nodes were not written from the pgbouncer.ini of pooler " + pooler.name.str(),
+                    agent::pooler_files_hint);
+    if (!before.nodes.empty()) return {};
+
+    for (const auto& database : before.databases) {
+        const auto now = std::ranges::find(after.databases, database.name, &agent::PoolerDatabase::name);
+        if (now == after.databases.end() || now->options == database.options) continue;
+        return fail(
+            ErrorCode::refused,
+            fmt::format("the files of the nodes would change the options of the entry {} of pooler {}",
+                        database.name == agent::fallback_sample_database ? "*" : database.name, pooler.name.str()),
+            agent::pooler_files_hint);
+    }
+    return {};
+}
+
+// Loading the primary's file proves that the files are installed, and that the role is an administrator. After a
+// failure, the pooler has its former file again.
+asio::awaitable<Result<void>> take_over(agent::PoolerConsole& console, const config::Config& config, Address primary) {
+    auto done = co_await console.show_fallback_entry();
+    if (!done) co_return done;
+    const auto before = co_await console.state();
+    if (!before) co_return fail(before.error());
+    const auto former_file = co_await console.setting("conffile");
+    if (!former_file) co_return fail(former_file.error());
+
+    done = co_await console.repoint(primary);
+    if (!done) co_return done;
+    const auto after = co_await console.state();
+    if (!after) co_return fail(after.error());
+
+    done = check_entries_are_kept(*before, *after, console.pooler());
+    if (done) done = co_await agent::check_pooler(console, *after, config, agent::StrayEntries::all);
+    if (!done) (void)co_await console.load(*former_file);
+    co_return done;
+}
+
 }  // namespace
 
 std::vector<PoolerStatus> pooler_statuses(const config::Config& config) {
@@ -47,7 +90,7 @@ std::vector<PoolerStatus> pooler_statuses(const config::Config& config) {
             status.route = node_at(config, state.route);
             status.is_paused = state.paused_by_pgcm;
             status.pool_mode = cluster.run(console.setting("pool_mode")).value_or("");
-            return agent::check_pooler_files(state, pooler, config);
+            return cluster.run(agent::check_pooler(console, state, config, agent::StrayEntries::all));
         });
         if (!usable)
             status.problem = usable.error();
@@ -78,17 +121,33 @@ Result<MembersRequest> request_to_add(const config::Config& config, const config
     const auto primary = cluster.primary();
     if (!primary) return fail(primary.error());
 
-    // Loading the primary's file proves that the files are installed, and that the role is an administrator.
     agent::PoolerConsole console{cluster.executor(), config, pooler};
-    auto state = cluster.run(console.state());
-    if (state && !dry_run)
-        state = cluster.run(console.repoint(agent::client_address(*config.find(*primary)))).and_then([&] {
-            return cluster.run(console.state());
-        });
-    if (!state) return fail(state.error());
-    if (!dry_run)
-        if (auto complete = agent::check_pooler_files(*state, pooler, config); !complete) return fail(complete.error());
+    auto done = cluster.run(agent::check_single_process(console, config));
+    if (done && !dry_run) done = cluster.run(take_over(console, config, agent::client_address(*config.find(*primary))));
+    if (!done) return fail(done.error());
     return pooler_change("add pooler " + pooler.name.str(), pooler.name, pooler);
+}
+
+asio::awaitable<std::optional<MissingPoolerFile>> find_missing_pooler_file(const config::Config& before,
+                                                                           const config::Config& after) {
+    const auto is_eligible = [](const config::Node& node) { return !node.is_copy() && !node.nofailover; };
+    const auto executor = co_await asio::this_coro::executor;
+    std::optional<MissingPoolerFile> unverified;
+    for (const auto& node : after.nodes) {
+        const auto address = agent::client_address(node);
+        const auto* old = before.find(node.name);
+        if (!is_eligible(node) || (old != nullptr && is_eligible(*old) && agent::client_address(*old) == address))
+            continue;
+
+        for (const auto& pooler : after.poolers) {
+            agent::PoolerConsole console{executor, after, pooler};
+            const auto state = co_await console.state();
+            if (!state) unverified = MissingPoolerFile{pooler.name, node.name, false};
+            if (state && std::ranges::count(state->nodes, address) == 0)
+                co_return MissingPoolerFile{pooler.name, node.name, true};
+        }
+    }
+    co_return unverified;
 }
 
 Result<MembersRequest> request_to_remove(const config::Config& config, const NodeName& pooler) {

@@ -43,7 +43,7 @@ class Samples(unittest.TestCase):
             config.write(example.replace(" sslmode=verify-full", ""))
             config.flush()
             printed = told.output(told.PGCM, "dsn", "-c", config.name)
-        self.assertIn(f"$ pgcm dsn\n{printed}.Ed", told.read("man/pgcm-dsn.1"))
+        self.assertIn(f"$ pgcm dsn {printed}.Ed".replace("\n", " "), told.read("man/pgcm-dsn.1").replace("\n", " "))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """HAProxy in front of the cluster, configured as for Patroni: a client that knows only its address goes on writing."""
 import csv
+import os
 import re
 import socket
 import subprocess
@@ -26,6 +27,8 @@ def example_for(cluster, primary_port, standby_port):
     """examples/haproxy/haproxy.cfg with this cluster's addresses."""
     text = (SOURCE / "examples" / "haproxy" / "haproxy.cfg").read_text()
     text = text.replace("*:5000", f"127.0.0.1:{primary_port}").replace("*:5001", f"127.0.0.1:{standby_port}")
+    if os.geteuid() != 0:  # it cannot change its user
+        text = re.sub(r" +(user|group) haproxy\n", "", text)
     for node in cluster:
         host, _, port = node.http.rpartition(":")
         text = re.sub(rf"server {node.name} .*", f"server {node.name} {node.host}:{node.port} check addr {host} port {port}", text)

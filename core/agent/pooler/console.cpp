@@ -11,8 +11,10 @@ namespace {
 
 namespace asio = boost::asio;
 
-constexpr const char* pooler_files_hint =
-    "install the files of `pgcm config pgbouncer` and `pgcm config pgbouncer --output DIR`, and reload PgBouncer";
+// Disabled while an agent kills connections, because KILL leaves a database paused.
+constexpr std::string_view kill_marker_database = "pgcm_node_1";
+// After one failed login to the former primary, PgBouncer would refuse a pool's clients for this long.
+constexpr double longest_login_retry_seconds = 0.2;
 
 std::string console_quoted(const std::string& text, const std::string& quote) {
     return quote + boost::replace_all_copy(text, quote, quote + quote) + quote;
@@ -26,19 +28,19 @@ Address address_in(std::map<std::string, std::string>& row) {
     return {row["host"], postgres::parse_port(row["port"]).value_or(0)};
 }
 
+// The columns of SHOW DATABASES differ between versions.
+std::string options_in(const std::map<std::string, std::string>& row) {
+    static const std::set<std::string> others{"name", "host", "port", "paused", "disabled"};
+    std::string options;
+    for (const auto& [column, value] : row)
+        if (!others.contains(column) && !column.starts_with("current_")) options += column + "=" + value + " ";
+    return options;
+}
+
 }  // namespace
 
 Address pooler_address(const config::Pooler& pooler) {
     return with_default_port(pooler).addresses().front();
-}
-
-Result<void> check_pooler_files(const PoolerState& state, const config::Pooler& pooler, const config::Config& config) {
-    for (const auto& node : config.nodes)
-        if (!node.is_copy() && std::ranges::count(state.nodes, client_address(node)) == 0)
-            return fail(ErrorCode::refused,
-                        fmt::format("pooler {} has not loaded a file for node {}", pooler.name.str(), node.name.str()),
-                        pooler_files_hint);
-    return {};
 }
 
 PoolerConsole::PoolerConsole(const asio::any_io_executor& executor, const config::Config& config,
@@ -88,17 +90,18 @@ PoolerConsole::Task<PoolerState> PoolerConsole::state() {
 
     PoolerState state;
     for (auto& row : *databases) {
-        if (row["name"].starts_with(node_database_prefix)) state.nodes.push_back(address_in(row));
-        if (row["name"] != route_database) continue;
-        state.route = address_in(row);
-        state.paused_by_pgcm = row["disabled"] == "1";
+        const auto& name = row["name"];
+        if (name.starts_with(node_database_prefix)) state.nodes.push_back(address_in(row));
+        if (name == kill_marker_database) state.is_killing = row["disabled"] == "1";
+        if (name == following_database) state.following = row["database"];
+        if (name == staying_database) state.staying = row["database"];
+        if (name == route_database) {
+            state.route = address_in(row);
+            state.paused_by_pgcm = row["disabled"] == "1";
+        }
+        if (!is_own_pooler_entry(name) && name != "pgbouncer")
+            state.databases.push_back({name, address_in(row), options_in(row), row["paused"] == "1"});
     }
-    if (state.route.host.empty())
-        co_return fail(ErrorCode::refused, "pooler " + pooler_.name.str() + " does not use pgcm's configuration files",
-                       pooler_files_hint);
-
-    for (auto& row : *databases)
-        if (row["paused"] == "1" && address_in(row) == state.route) state.paused_databases.push_back(row["name"]);
     co_return state;
 }
 
@@ -110,35 +113,89 @@ PoolerConsole::Task<std::string> PoolerConsole::setting(std::string name) {
     co_return fail(fmt::format("pooler {} has no setting {}", pooler_.name.str(), name));
 }
 
+PoolerConsole::Task<void> PoolerConsole::load(std::string file) {
+    auto done = co_await order("SET conffile = " + console_quoted(file, "'"));
+    // RELOAD of PgBouncer 1.18 reports no error, so the caller must look at the result.
+    if (done) (void)co_await order("RELOAD");
+    co_return done;
+}
+
 PoolerConsole::Task<void> PoolerConsole::repoint(Address address) {
     const auto current = co_await setting("conffile");
     if (!current) co_return fail(current.error());
     const auto file = current->substr(0, current->rfind('/') + 1) + route_file_name(address);
 
-    auto done = co_await order("SET conffile = " + console_quoted(file, "'"));
+    auto done = co_await load(file);
     if (!done) co_return done;
-    // RELOAD of PgBouncer 1.18 reports no error, so only the result counts.
-    (void)co_await order("RELOAD");
     const auto now = co_await state();
-    if (now && now->route == address && !now->nodes.empty()) co_return done;
+    if (now && now->route == address && !now->nodes.empty()) co_return co_await limit_login_retry();
 
     (void)co_await order("SET conffile = " + console_quoted(*current, "'"));
     co_return fail(ErrorCode::refused, fmt::format("pooler {} could not load {}", pooler_.name.str(), file),
                    pooler_files_hint);
 }
 
+PoolerConsole::Task<void> PoolerConsole::limit_login_retry() {
+    const auto seconds = co_await setting("server_login_retry");
+    if (!seconds) co_return fail(seconds.error());
+    if (std::strtod(seconds->c_str(), nullptr) <= longest_login_retry_seconds) co_return Result<void>{};
+    co_return co_await order(fmt::format("SET server_login_retry = '{}'", longest_login_retry_seconds));
+}
+
+// It fails if there is no "*".
+PoolerConsole::Task<void> PoolerConsole::show_fallback_entry() {
+    auto done = co_await order(fmt::format("RECONNECT {}", fallback_sample_database));
+    co_return session_.connected() ? Result<void>{} : done;
+}
+
+PoolerConsole::Task<int> PoolerConsole::count_sessions(std::string application_name) {
+    auto clients = co_await run("SHOW CLIENTS");
+    if (!clients) co_return fail(clients.error());
+
+    int count = 0;
+    for (auto& row : *clients) count += row["application_name"] == application_name ? 1 : 0;
+    co_return count;
+}
+
 PoolerConsole::Task<void> PoolerConsole::kill_stale_connections() {
+    const auto now = co_await state();
+    if (!now) co_return fail(now.error());
     auto servers = co_await run("SHOW SERVERS");
     if (!servers) co_return fail(servers.error());
 
-    std::set<std::string> databases;
-    for (auto& row : *servers)
-        if (row["close_needed"] == "1" && row["state"] == "active") databases.insert(row["database"]);
-    for (const auto& database : databases) {
-        auto killed = co_await order("KILL " + console_quoted(database, "\""));
-        if (!killed) co_return killed;
+    // A connection to the primary is marked too if pgbouncer.ini has another name for that host.
+    const auto current = co_await resolver_.resolve_all(now->route.host, timeout_);
+    std::set<std::string> stale;
+    for (auto& row : *servers) {
+        const bool is_current =
+            current && std::ranges::count(*current, row["addr"]) > 0 && row["port"] == std::to_string(now->route.port);
+        const bool is_in_use = row["state"] == "active" || row["state"] == "tested";
+        if (row["close_needed"] == "1" && is_in_use && !is_current) stale.insert(row["database"]);
     }
-    co_return Result<void>{};
+    if (stale.empty()) co_return Result<void>{};
+
+    auto done = co_await order(fmt::format("DISABLE {}", kill_marker_database));
+    for (const auto& database : now->databases) {
+        if (!done || !stale.contains(database.name) || database.address != now->route) continue;
+        // KILL is refused while the operator has paused the whole pooler.
+        const auto name = console_quoted(database.name, "\"");
+        const auto killed = co_await order("KILL " + name);
+        if (!session_.connected()) co_return killed;
+        if (killed && !database.is_paused) done = co_await order("RESUME " + name);
+    }
+    if (!done) co_return done;
+    co_return co_await order(fmt::format("ENABLE {}", kill_marker_database));
+}
+
+PoolerConsole::Task<void> PoolerConsole::finish_killing() {
+    const auto now = co_await state();
+    if (!now) co_return fail(now.error());
+    for (const auto& database : now->databases) {
+        if (!database.is_paused || database.address != now->route) continue;
+        auto resumed = co_await order("RESUME " + console_quoted(database.name, "\""));
+        if (!resumed && !session_.connected()) co_return resumed;
+    }
+    co_return co_await order(fmt::format("ENABLE {}", kill_marker_database));
 }
 
 PoolerConsole::Task<void> PoolerConsole::mark_paused() {
@@ -152,18 +209,19 @@ PoolerConsole::Task<void> PoolerConsole::pause(milliseconds timeout) {
 }
 
 // RESUME fails on a pooler that is not paused. The mark goes last, so that the next agent repeats all of this.
-PoolerConsole::Task<void> PoolerConsole::resume(bool was_paused) {
-    if (was_paused) {
-        auto resumed = co_await order("RESUME");
-        if (!resumed && !session_.connected()) co_return resumed;
-    }
-    const auto now = co_await state();
-    if (!now) co_return fail(now.error());
-    for (const auto& database : now->paused_databases) {
-        auto resumed = co_await order("RESUME " + console_quoted(database, "\""));
-        if (!resumed && !session_.connected()) co_return resumed;
-    }
-    co_return co_await order(fmt::format("ENABLE {}", route_database));
+PoolerConsole::Task<void> PoolerConsole::resume() {
+    // RECONNECT drops the server version that it announces to clients, which an upgrade has changed. After a pause that
+    // did not complete, it could end sessions.
+    const auto servers = co_await run("SHOW SERVERS");
+    if (servers && servers->empty()) (void)co_await order("RECONNECT");
+
+    auto resumed = co_await order("RESUME");
+    if (!resumed && !session_.connected()) co_return resumed;
+    co_return co_await unmark_paused();
+}
+
+PoolerConsole::Task<void> PoolerConsole::unmark_paused() {
+    return order(fmt::format("ENABLE {}", route_database));
 }
 
 PoolerConsole::Task<void> PoolerConsole::heartbeat() {

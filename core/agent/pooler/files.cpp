@@ -9,9 +9,9 @@ namespace pgcm::agent {
 namespace {
 
 constexpr std::string_view pooler_settings = R"(; Written by `pgcm config pgbouncer`, for you to edit.
-; The files of `pgcm config pgbouncer --output` belong beside it.
+; The files of `pgcm config pgbouncer --output` belong beside it. Write them again after editing [databases].
 
-; These apply from a start of PgBouncer until an agent loads the primary's file. pgcm needs the last one.
+; These hosts apply from a start of PgBouncer until an agent loads the primary's file.
 [databases]
 {2}
 [pgbouncer]
@@ -24,6 +24,8 @@ auth_type = scram-sha-256
 ; With the SCRAM verifiers of {1} and of your application's roles.
 auth_file = {0}/userlist.txt
 admin_users = {1}
+; The JDBC driver sends this at each login.
+ignore_startup_parameters = extra_float_digits
 ; With the defaults, clients are refused for 15 s after a failover.
 server_login_retry = 0.2
 server_connect_timeout = 3
@@ -36,8 +38,24 @@ constexpr std::string_view route_settings =
 [databases]
 {})";
 
-std::string database_entry(std::string_view name, const Address& address) {
-    return fmt::format("{} = host={} port={}\n", name, address.host, address.port);
+std::string database_entry(std::string_view name, const Address& address, const std::string& options = {}) {
+    const char* quote = name == "*" || is_pooler_database_name(name) ? "" : "'";
+    return fmt::format("{0}{1}{0} = host={2} port={3}{4}{5}\n", quote, name, address.host, address.port,
+                       options.empty() ? "" : " ", options);
+}
+
+std::string name_list_option(const std::vector<DatabaseEntry>& entries) {
+    std::string names = ",";
+    for (const auto& entry : entries) names += entry.name + ",";
+    return "dbname='" + names + "'";
+}
+
+std::string site_route_entries(const Address& address, const SiteEntries& site) {
+    std::string text;
+    for (const auto& entry : site.following) text += database_entry(entry.name, address, entry.options);
+    return text + database_entry(route_database, address) +
+           database_entry(following_database, address, name_list_option(site.following)) +
+           database_entry(staying_database, address, name_list_option(site.staying));
 }
 
 std::string route_entries(const Address& address, const std::vector<std::string>& databases) {
@@ -51,6 +69,11 @@ std::string route_entries(const Address& address, const std::vector<std::string>
 bool is_pooler_database_name(std::string_view name) {
     const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '.' || c == '-'; };
     return !name.empty() && std::ranges::all_of(name, is_plain);
+}
+
+bool is_own_pooler_entry(std::string_view name) {
+    return name == route_database || name == following_database || name == staying_database ||
+           name.starts_with(node_database_prefix);
 }
 
 Address client_address(const config::Node& node) {
@@ -81,9 +104,11 @@ std::map<std::string, std::string> pooler_route_files(const config::Config& conf
     }
 
     std::map<std::string, std::string> files;
-    for (const auto& address : addresses)
-        files[route_file_name(address)] =
-            fmt::format(route_settings, layout.directory, route_entries(address, layout.databases) + node_entries);
+    for (const auto& address : addresses) {
+        const auto entries =
+            layout.site ? site_route_entries(address, *layout.site) : route_entries(address, layout.databases);
+        files[route_file_name(address)] = fmt::format(route_settings, layout.directory, entries + node_entries);
+    }
     return files;
 }
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "agent/pooler/site_entries.hpp"
 #include "config/config.hpp"
 
 namespace pgcm::agent {
@@ -11,6 +12,11 @@ namespace pgcm::agent {
 // Entries of [databases] that no client uses. The first shows where the pooler points, and is disabled while pgcm has
 // paused the pooler. The others list the nodes that have a file.
 inline constexpr std::string_view route_database = "pgcm_primary", node_database_prefix = "pgcm_node_";
+// Their dbname lists the entries of pgbouncer.ini that follow the primary, and those that do not: ",app,*,". Files that
+// were written without reading pgbouncer.ini have neither.
+inline constexpr std::string_view following_database = "pgcm_following", staying_database = "pgcm_staying";
+
+bool is_own_pooler_entry(std::string_view name);
 
 // The address at which clients and poolers reach the node.
 Address client_address(const config::Node& node);
@@ -19,9 +25,14 @@ std::string route_file_name(const Address& address);
 // PgBouncer 1.18 reads no quoted name in [databases] (FACTS.md 49).
 bool is_pooler_database_name(std::string_view name);
 
+struct SiteEntries {
+    std::vector<DatabaseEntry> following, staying;
+};
+
 struct PoolerLayout {
     std::string directory = "/etc/pgbouncer";  // has pgbouncer.ini
     std::vector<std::string> databases{};      // empty: all
+    std::optional<SiteEntries> site{};         // of pgbouncer.ini; the files of the nodes have these, not `databases`
 };
 
 // pgbouncer.ini. After a restart, the pooler points at `initial` until an agent repoints it.

@@ -8,6 +8,8 @@
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include "agent/pooler/checks.hpp"
+
 namespace pgcm::agent {
 namespace {
 
@@ -21,6 +23,8 @@ constexpr milliseconds abandoned_pause_timeout = 3s;
 constexpr milliseconds longest_pause = 8s;
 // A restart of a pooler raises no alert.
 constexpr milliseconds pooler_alert_delay = 3s;
+// While the pooler's entries stay the same, after a check that passed and after one that failed.
+constexpr milliseconds pooler_check_period = 60s, pooler_recheck_period = 5s;
 
 asio::awaitable<void> resume_poolers(std::shared_ptr<PoolerPause> pause) {
     co_await pause->resume();
@@ -159,14 +163,27 @@ PoolerKeeper::Task PoolerKeeper::tend(Tended& pooler) {
         if (done) co_return done;
     }
     // Even a pooler that could not be repointed must not stay paused.
-    if (state->paused_by_pgcm) {
-        auto ended = co_await end_abandoned_pause(pooler);
+    if (state->paused_by_pgcm || state->is_killing) {
+        auto ended = co_await end_abandoned_pause(pooler, *state);
         if (done) done = std::move(ended);
     } else {
         pooler.holder_seen_at.reset();
     }
     if (!done || state->nodes.empty()) co_return done;
-    co_return check_pooler_files(*state, pooler.console.pooler(), config_);
+    if (!is_primary() || state->paused_by_pgcm) co_return check_pooler_files(*state, pooler.console.pooler(), config_);
+    co_return co_await check(pooler, *state);
+}
+
+// It resolves names and opens sessions, which is too much for each poll.
+PoolerKeeper::Task PoolerKeeper::check(Tended& pooler, PoolerState state) {
+    const auto period = pooler.check_result ? pooler_check_period : pooler_recheck_period;
+    if (state != pooler.checked_state || clock_.now() >= pooler.checked_at + period) {
+        auto result = co_await check_pooler(pooler.console, state, config_, StrayEntries::all);
+        pooler.check_result = std::move(result);
+        pooler.checked_state = std::move(state);
+        pooler.checked_at = clock_.now();
+    }
+    co_return pooler.check_result;
 }
 
 // If the pooler has left this agent's primary, another agent may know of a newer one.
@@ -186,17 +203,16 @@ PoolerKeeper::Task PoolerKeeper::repoint(Tended& pooler, PoolerState state, Node
 
     // KILL is refused during a pause. After a pause that completed, there is no connection to kill.
     if (state.paused_by_pgcm) done = co_await console.resume();
-    if (done) done = co_await console.mark_paused();
+    if (done && state.is_killing) done = co_await console.finish_killing();
+    if (done) done = co_await console.kill_stale_connections();
     if (!done) co_return done;
-    (void)co_await console.kill_stale_connections();
-    done = co_await console.resume(false);
 
     pooler.holder_seen_at.reset();
     log_.say(Level::info, "pooler", fmt::format("pointed pooler {} at {}", console.pooler().name.str(), primary.str()));
     co_return done;
 }
 
-PoolerKeeper::Task PoolerKeeper::end_abandoned_pause(Tended& pooler) {
+PoolerKeeper::Task PoolerKeeper::end_abandoned_pause(Tended& pooler, PoolerState state) {
     const auto activity = co_await pooler.console.holder_activity();
     if (!activity) co_return fail(activity.error());
     const bool is_alive = !activity->empty() && *activity != pooler.holder_activity;
@@ -204,13 +220,15 @@ PoolerKeeper::Task PoolerKeeper::end_abandoned_pause(Tended& pooler) {
     if (is_alive || !pooler.holder_seen_at) pooler.holder_seen_at = clock_.now();
 
     // Without a primary, waiting a little longer spares the clients an error.
-    const bool can_serve = activity->empty() && is_primary() && route_->seen_at > *pooler.holder_seen_at;
+    const bool can_serve =
+        state.paused_by_pgcm && activity->empty() && is_primary() && route_->seen_at > *pooler.holder_seen_at;
     if (!can_serve && clock_.now() < *pooler.holder_seen_at + abandoned_pause_timeout) co_return Result<void>{};
 
     log_.say(Level::warning, "pooler",
              fmt::format("resuming pooler {}: whoever paused it is gone", pooler.console.pooler().name.str()));
     pooler.holder_seen_at.reset();
-    co_return co_await pooler.console.resume();
+    if (state.paused_by_pgcm) co_return co_await pooler.console.resume();
+    co_return co_await pooler.console.finish_killing();
 }
 
 }  // namespace pgcm::agent

@@ -43,6 +43,9 @@ class PoolerKeeper {
         bool agreed = false;  // it has pointed at the present primary
         std::optional<BootTime> wrong_since, holder_seen_at, failing_since;
         std::string holder_activity, failure;
+        PoolerState checked_state;
+        BootTime checked_at{};
+        Result<void> check_result;
     };
     using Task = boost::asio::awaitable<Result<void>>;
 
@@ -50,7 +53,8 @@ class PoolerKeeper {
     Task tend(Tended& pooler);
     bool may_repoint(const Tended& pooler) const;
     Task repoint(Tended& pooler, PoolerState state, NodeName primary);
-    Task end_abandoned_pause(Tended& pooler);
+    Task end_abandoned_pause(Tended& pooler, PoolerState state);
+    Task check(Tended& pooler, PoolerState state);
     void record(Tended& pooler, const Result<void>& outcome);
     bool is_primary() const { return route_ && route_->primary == config_.local; }
     void wake();

@@ -6,6 +6,7 @@
 #include <boost/asio/detached.hpp>
 #include <boost/asio/this_coro.hpp>
 
+#include "agent/pooler/checks.hpp"
 #include "monitor/observer.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
@@ -43,6 +44,8 @@ asio::awaitable<Result<void>> check_poolers(const config::Config& config) {
         PoolerConsole console{executor, config, pooler};
         const auto state = co_await usable_state(console, config);
         if (!state) co_return fail(state.error());
+        auto follows = co_await check_pooler(console, *state, config, StrayEntries::on_primary);
+        if (!follows) co_return follows;
     }
     co_return Result<void>{};
 }
@@ -92,7 +95,7 @@ asio::awaitable<void> PoolerPause::drain(std::shared_ptr<Member> member, millise
     }
     // The operator has paused it, and must be the one to resume it.
     is_paused = false;
-    (void)co_await console.resume(false);
+    (void)co_await console.unmark_paused();
 }
 
 asio::awaitable<void> PoolerPause::hold(std::shared_ptr<Member> member, milliseconds limit) {

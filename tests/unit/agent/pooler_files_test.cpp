@@ -43,6 +43,16 @@ pgcm_primary = host=p2 port=5432)";
     EXPECT_TRUE(has_lines(pooler_route_files(config, layout).at("pgcm-p2-5432.ini"), entries));
 }
 
+TEST_F(PoolerFiles, keep_the_options_of_a_sites_entries_and_list_them) {
+    const PoolerLayout layout{.site = SiteEntries{{{"*", {}, "auth_user=x"}, {"a b"}}, {{"reports"}}}};
+    EXPECT_TRUE(has_lines(pooler_route_files(config, layout).at("pgcm-p2-5432.ini"), R"([databases]
+* = host=p2 port=5432 auth_user=x
+'a b' = host=p2 port=5432
+pgcm_primary = host=p2 port=5432
+pgcm_following = host=p2 port=5432 dbname=',*,a b,'
+pgcm_staying = host=p2 port=5432 dbname=',reports,')"));
+}
+
 TEST_F(PoolerFiles, hold_only_database_names_that_need_no_quotes) {
     EXPECT_TRUE(is_pooler_database_name("Shop_1-a.b"));
     for (const auto* name : {"", "*", "a b", "a=b", "a;b", "a'b", "a\"b", "a\nb", "%include", "[x]", "k\xC3\xB6ln"})

@@ -9,6 +9,9 @@ namespace {
 
 using postgres::Conninfo;
 
+const std::string uri_timeouts =
+    "connect_timeout=2&tcp_user_timeout=2500&keepalives_idle=1&keepalives_interval=1&keepalives_count=2";
+
 struct Clients : testing::Test {
     config::Config config = config::parse(config::three_nodes, "f").value();
 
@@ -42,19 +45,35 @@ TEST_F(Clients, find_the_primary) {
     const DsnRequest request{DsnTarget::primary, "shop", "app"};
     EXPECT_EQ(dsn(DsnFormat::libpq, request),
               "host=p1,p2,p3 port=5432,5432,5432 dbname=shop user=app target_session_attrs=read-write "
-              "connect_timeout=2");
-    EXPECT_EQ(dsn(DsnFormat::uri, request),
-              "postgresql://p1:5432,p2:5432,p3:5432/shop?target_session_attrs=read-write&connect_timeout=2&user=app");
+              "connect_timeout=2 tcp_user_timeout=2500 keepalives_idle=1 keepalives_interval=1 keepalives_count=2");
+    EXPECT_EQ(
+        dsn(DsnFormat::uri, request),
+        "postgresql://p1:5432,p2:5432,p3:5432/shop?target_session_attrs=read-write&" + uri_timeouts + "&user=app");
     EXPECT_EQ(dsn(DsnFormat::jdbc, request),
-              "jdbc:postgresql://p1:5432,p2:5432,p3:5432/shop?targetServerType=primary&connectTimeout=2&user=app");
+              "jdbc:postgresql://p1:5432,p2:5432,p3:5432/shop?targetServerType=primary&connectTimeout=2"
+              "&tcpKeepAlive=true&user=app");
+    EXPECT_EQ(dsn(DsnFormat::asyncpg, request),
+              "postgresql://p1:5432,p2:5432,p3:5432/shop?target_session_attrs=read-write&user=app");
+}
+
+TEST_F(Clients, of_a_load_balancer_get_its_address) {
+    const DsnRequest request{.via = Address{"lb", 5000}};
+    EXPECT_EQ(dsn(DsnFormat::uri, request), "postgresql://lb:5000/?target_session_attrs=read-write&" + uri_timeouts);
+    EXPECT_EQ(dsn(DsnFormat::asyncpg, request), "postgresql://lb:5000/");
+}
+
+TEST_F(Clients, may_wait_longer_for_a_silent_server_but_not_for_a_dead_host) {
+    EXPECT_TRUE(dsn(DsnFormat::libpq, {.tcp_timeout = 60s})
+                    .ends_with("connect_timeout=10 tcp_user_timeout=60000 keepalives_idle=20 keepalives_interval=20 "
+                               "keepalives_count=2"));
 }
 
 TEST_F(Clients, that_read_prefer_standbys) {
     EXPECT_EQ(dsn(DsnFormat::uri, {DsnTarget::readers}),
-              "postgresql://p1:5432,p2:5432,p3:5432/?target_session_attrs=prefer-standby&connect_timeout=2");
+              "postgresql://p1:5432,p2:5432,p3:5432/?target_session_attrs=prefer-standby&" + uri_timeouts);
     EXPECT_EQ(dsn(DsnFormat::jdbc, {DsnTarget::readers}),
               "jdbc:postgresql://p1:5432,p2:5432,p3:5432/"
-              "?targetServerType=preferSecondary&loadBalanceHosts=true&connectTimeout=2");
+              "?targetServerType=preferSecondary&loadBalanceHosts=true&connectTimeout=2&tcpKeepAlive=true");
 }
 
 TEST_F(Clients, get_only_the_nodes_that_can_serve_them) {
@@ -76,14 +95,17 @@ TEST_F(Clients, of_poolers_get_their_addresses_and_sslmode) {
     add_pooler("host=b1 sslmode=require user=admin password=secret");
     add_pooler("host=b2 port=7000");
     EXPECT_EQ(dsn(DsnFormat::libpq, {DsnTarget::poolers}),
-              "host=b1,b2 port=6432,7000 connect_timeout=10 sslmode=require");
+              "host=b1,b2 port=6432,7000 connect_timeout=10 tcp_user_timeout=10000 keepalives_idle=3 "
+              "keepalives_interval=3 keepalives_count=2 sslmode=require");
     EXPECT_EQ(dsn(DsnFormat::jdbc, {DsnTarget::poolers}),
-              "jdbc:postgresql://b1:6432,b2:7000/?loadBalanceHosts=true&connectTimeout=10&sslmode=require");
+              "jdbc:postgresql://b1:6432,b2:7000/?loadBalanceHosts=true&connectTimeout=10&tcpKeepAlive=true"
+              "&prepareThreshold=0&sslmode=require");
+    EXPECT_EQ(dsn(DsnFormat::asyncpg, {DsnTarget::poolers}), "postgresql://b1:6432,b2:7000/?sslmode=require");
 }
 
 TEST_F(Clients, get_the_sslmode_and_no_credential_of_pgcm) {
     config.nodes[0].conninfo = conninfo("host=p1 sslmode=verify-full user=secret password=secret sslkey=/secret");
-    for (const auto format : {DsnFormat::libpq, DsnFormat::uri, DsnFormat::jdbc}) {
+    for (const auto format : {DsnFormat::libpq, DsnFormat::uri, DsnFormat::jdbc, DsnFormat::asyncpg}) {
         EXPECT_TRUE(dsn(format).ends_with("sslmode=verify-full")) << dsn(format);
         EXPECT_EQ(dsn(format).find("secret"), std::string::npos) << dsn(format);
     }
@@ -97,8 +119,9 @@ TEST_F(Clients, read_any_name_back_as_it_was_given) {
         EXPECT_EQ(read.get("user"), name);
         EXPECT_EQ(read.get("host"), "p1,p2,p3");
     }
-    EXPECT_TRUE(dsn(DsnFormat::jdbc, {DsnTarget::primary, "a/b?c+", "d&e f"})
-                    .ends_with("/a%2Fb%3Fc%2B?targetServerType=primary&connectTimeout=2&user=d%26e%20f"));
+    EXPECT_TRUE(
+        dsn(DsnFormat::jdbc, {DsnTarget::primary, "a/b?c+", "d&e f"})
+            .ends_with("/a%2Fb%3Fc%2B?targetServerType=primary&connectTimeout=2&tcpKeepAlive=true&user=d%26e%20f"));
 }
 
 TEST_F(Clients, reach_ipv6_addresses) {

@@ -1,0 +1,101 @@
+#include "commands/pooler_files.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "agent/pooler/checks.hpp"
+#include "commands/shared.hpp"
+#include "os/files.hpp"
+#include "output/units.hpp"
+
+namespace pgcm::commands {
+namespace {
+
+using agent::DatabaseEntry;
+using agent::SiteEntries;
+
+// The path is one of the pooler's host.
+Result<std::string> read_included_copy(const std::string& path, const std::string& directory,
+                                       const agent::PoolerLayout& layout) {
+    const auto prefix = without_trailing_slash(layout.directory) + "/";
+    const auto copy = directory + "/" + (path.starts_with(prefix) ? path.substr(prefix.size()) : base_name(path));
+    const auto text = read_file(copy);
+    if (!text) return fail(text.error());
+    if (!*text) return fail(ErrorCode::usage, "the included file " + path + " is needed too", "copy it to " + copy);
+    return **text;
+}
+
+// A name that only "*" serves gets the options of that entry.
+std::vector<DatabaseEntry> with_named_databases(std::vector<DatabaseEntry> entries,
+                                                const std::vector<std::string>& names) {
+    for (const auto& name : names) {
+        if (std::ranges::count(entries, name, &DatabaseEntry::name) > 0) continue;
+        const auto fallback = std::ranges::find(entries, "*", &DatabaseEntry::name);
+        entries.push_back({name, {}, fallback != entries.end() ? fallback->options : ""});
+    }
+    return entries;
+}
+
+asio::awaitable<Result<SiteEntries>> sort_entries(std::vector<DatabaseEntry> entries, const config::Config& config,
+                                                  const std::vector<std::string>& named,
+                                                  const std::vector<std::string>& kept) {
+    postgres::Resolver resolver;
+    SiteEntries site;
+    std::vector<NodeName> first_nodes;
+    std::string first_entry;
+    const auto names_of = [](const std::vector<NodeName>& nodes) {
+        return output::joined(nodes, std::mem_fn(&NodeName::str), ",");
+    };
+
+    for (const auto& entry : entries) {
+        if (agent::is_own_pooler_entry(entry.name)) continue;
+        const bool is_named = std::ranges::count(named, entry.name) > 0;
+        std::vector<NodeName> nodes;
+        if (!is_named && std::ranges::count(kept, entry.name) == 0)
+            nodes = co_await agent::nodes_at(entry.address, config, resolver);
+        (is_named || !nodes.empty() ? site.following : site.staying).push_back(entry);
+        if (nodes.empty()) continue;
+
+        // One of the two is probably for readers.
+        if (!first_nodes.empty() && nodes != first_nodes)
+            co_return fail(ErrorCode::usage,
+                           fmt::format("the entries {} and {} name different nodes, {} and {}", first_entry, entry.name,
+                                       names_of(first_nodes), names_of(nodes)),
+                           "add --keep NAME for an entry that stays, or --database NAME for one that follows");
+        first_nodes = nodes;
+        first_entry = entry.name;
+    }
+    if (site.following.empty())
+        co_return fail(ErrorCode::usage, "no entry of pgbouncer.ini names a node of the cluster",
+                       "add --database NAME for each entry that should follow the primary");
+    co_return site;
+}
+
+}  // namespace
+
+Result<std::optional<SiteEntries>> read_site_entries(const config::Config& config, const std::string& directory,
+                                                     const agent::PoolerLayout& layout,
+                                                     const std::vector<std::string>& kept) {
+    const auto path = directory + "/pgbouncer.ini";
+    const auto text = read_file(path);
+    if (!text) return fail(text.error());
+    if (!*text && kept.empty()) return std::nullopt;
+    if (!*text) return fail(ErrorCode::usage, "--keep needs " + path, "copy the pooler's pgbouncer.ini there");
+
+    const auto entries = agent::read_database_entries(
+        **text, path, [&](const std::string& included) { return read_included_copy(included, directory, layout); });
+    if (!entries) return fail(entries.error());
+    for (const auto& name : kept) {
+        if (std::ranges::count(*entries, name, &DatabaseEntry::name) == 0)
+            return fail(ErrorCode::usage, fmt::format("--keep: {} has no entry {}", path, name));
+        if (std::ranges::count(layout.databases, name) > 0)
+            return fail(ErrorCode::usage, name + " is named by both --keep and --database");
+    }
+
+    return run_blocking<SiteEntries>([&](asio::io_context&) {
+        return sort_entries(with_named_databases(*entries, layout.databases), config, layout.databases, kept);
+    });
+}
+
+}  // namespace pgcm::commands
