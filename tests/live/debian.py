@@ -291,9 +291,12 @@ class DebianCluster(Cluster):
                 "dev", address[one][1], "nud", "permanent").expect(0)
         return Output([verb], 0, "", "")
 
-    def show(self):
+    def save_journals(self):
         for node in self:
             (node.dir / "systemd.log").write_text(node.machine.journal("--output=short-iso-precise"))
+
+    def show(self):
+        self.save_journals()
         super().show()
 
     def remove(self):

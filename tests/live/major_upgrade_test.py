@@ -10,7 +10,7 @@ from pgbench import Pgbench
 from pooler import PooledCluster
 from processes import signal_all
 from scenario import main
-from waiting import until
+from waiting import Session, until
 
 
 class MajorUpgrade(PooledCluster):
@@ -33,6 +33,8 @@ class MajorUpgrade(PooledCluster):
             node.data = Path(node.value("SHOW data_directory"))
         primary = self.cluster.healthy()
         self.assert_poolers_follow(primary)
+        with Session(self.pooler.client) as session:
+            self.assertEqual(session.connection.server_version // 10000, version, "what the pooler announces")
         return primary
 
     def record(self, node):
@@ -140,6 +142,10 @@ class Upgrade(MajorUpgrade):
         self.assertEqual(self.primary.value("SHOW synchronous_standby_names"), 'ANY 1 ("p1", "p3")')
         self.assertEqual(self.primary.value("SELECT n_distinct FROM pg_stats WHERE tablename = 'kept'"), -1)
         self.assertEqual(self.pgcm("config", "show", "--json").json["nodes"][2]["priority"], 7)
+
+        def unfinished():
+            return [each["node"] for each in self.cluster.status()["alerts"] if each["code"] == "upgrade_unfinished"]
+        until(lambda: f"a notice of each node: {unfinished()}", lambda: unfinished() == ["p1", "p2", "p3"])
         self.assertIn("not finished", self.pgcm(*self.upgrade_to(18, "--yes"), code=5).err)
 
         self.pgcm("switchover", "--to", "p3", "--yes")

@@ -13,6 +13,16 @@ from waiting import until
 CLIENTS, PLANNED = "docs/clients.md", "docs/planned-work.md"
 PROXY = f"{NETWORK}.50"
 SHARED = "/srv"  # all hosts have it, which stands for copying a file
+SITE_FILE = """[databases]
+postgres = host={0} pool_size=5
+reports = host={2} dbname=postgres
+[pgbouncer]
+listen_addr = *
+pool_mode = transaction
+auth_type = scram-sha-256
+auth_file = /etc/pgbouncer/userlist.txt
+admin_users = pgcm
+"""
 
 
 class ProxiedCluster(DebianCluster):
@@ -107,6 +117,33 @@ class ClientsAndPlannedWork(Procedures):
         self.assertIn(self.p2.address, self.enter(self.p3, [connect])[0].out)
         self.enter(self.p3, remove)
         self.assertEqual(self.enter(self.p3, [show])[0].json["poolers"], [])
+
+    def test_2_site_file_of_pgbouncer_follows_a_switchover(self):
+        generate, install, (add, _, connect), remove = blocks(CLIENTS, "PgBouncer")
+        (write,) = blocks(CLIENTS, "Your own pgbouncer.ini")
+        self.enter(self.p3, ["rm -rf pgbouncer", *generate, "rm pgbouncer/pgcm-*.ini"], folder=SHARED)
+        self.p3.machine.put(f"{SHARED}/pgbouncer/pgbouncer.ini", SITE_FILE.format(*(n.address for n in self.cluster)))
+        self.enter(self.p3, write, folder=SHARED)
+        self.on_proxy(install)
+        self.enter(self.p3, [add])
+        self.switch_over()
+        self.assertIn(self.p2.address, self.enter(self.p3, [connect])[0].out)
+        reports = connect.replace("dbname postgres", "dbname reports")
+        self.assertIn(self.p3.address, self.enter(self.p3, [reports])[0].out)
+        self.enter(self.p3, remove)
+
+    def test_2_virtual_ip_follows_a_switchover(self):
+        enable, (connect,) = blocks(CLIENTS, "Virtual IP address")
+        for node in self.cluster:
+            self.set_keys(node, CLIENTS, "Virtual IP address")
+            self.enter(node, enable)
+        self.wait_healthy()
+        self.assertEqual(self.enter(self.p3, [connect])[0].out.split()[2], "f")
+
+        self.switch_over()
+        until("the address moves", lambda: [f"{NETWORK}.9/" in node.shell("ip address").out for node in self.cluster]
+              == [False, True, False])
+        self.assertEqual(self.enter(self.p3, [connect])[0].out.split()[2], "f")
 
     def test_3_scheduled_switchover_is_shown_and_cancelled(self):
         schedule, cancel = blocks(PLANNED, "Schedule a switchover")

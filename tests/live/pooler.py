@@ -15,23 +15,27 @@ VERIFIERS = f"""SELECT format('"%s" "%s"', rolname, rolpassword) FROM pg_authid 
 
 
 class Pooler:
-    def __init__(self, cluster, number, *options):
+    def __init__(self, cluster, number, *options, site_file=None):
+        """`site_file` stands in place of the printed pgbouncer.ini. It ends in the section [pgbouncer]."""
         self.cluster, self.name, self.host = cluster, f"b{number}", f"{cluster.subnet}.{200 + number}"
         self.dir, self.options, self.process = cluster.dir / self.name, options, None
         self.conninfo = f"host={self.host} port={PORT}"
         self.write_files()
         (self.dir / "userlist.txt").write_text("".join(f"{line}\n" for line, in cluster.primary().sql(VERIFIERS)))
-        printed = cluster.pgcm(cluster["p1"], "config", "pgbouncer", "--dir", self.dir, *options).expect(0).out
-        (self.dir / "pgbouncer.ini").write_text(f"{printed}unix_socket_dir = {self.dir}\nlisten_addr = {self.host}\n")
+        text = site_file or cluster.pgcm(cluster["p1"], "config", "pgbouncer", "--dir", self.dir,
+                                         *options).expect(0).out
+        self.main_file = self.dir / "pgbouncer.ini"
+        self.main_file.write_text(f"{text}unix_socket_dir = {self.dir}\nlisten_addr = {self.host}\n"
+                                  f"auth_file = {self.dir}/userlist.txt\n")
         self.start()
 
-    def write_files(self):
-        self.cluster.pgcm(self.cluster["p1"], "config", "pgbouncer", "--dir", self.dir, "--output", self.dir,
-                          *self.options).expect(0)
+    def write_files(self, *options, code=0):
+        return self.cluster.pgcm(self.cluster["p1"], "config", "pgbouncer", "--dir", self.dir, "--output", self.dir,
+                                 *self.options, *options).expect(code)
 
     def start(self):
         command = self.cluster["p1"].in_network(shutil.which("pgbouncer", path="/usr/sbin:/usr/bin"),
-                                                self.dir / "pgbouncer.ini")
+                                                self.main_file)
         with open(self.dir / "pgbouncer.log", "ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         until(lambda: f"{self.name} starts\n{(self.dir / 'pgbouncer.log').read_text()}", self.answers)
@@ -103,7 +107,7 @@ class PooledCluster(DefaultCluster):
     def setUp(self):
         super().setUp()
         self.poolers = self.cluster.poolers
-        self.pooler = self.poolers[0]
+        self.pooler = self.poolers[0] if self.poolers else None
         self.pgcm("status", "--wait", "--timeout", "60s")
 
     def pgcm(self, *words, code=0, node=None, seconds=240):

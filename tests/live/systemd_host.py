@@ -94,6 +94,10 @@ class Host:
         self.power_off()
         assert status == REBOOT_REQUESTED, f"{self.name} ended with {status} instead of rebooting"
 
+    def cut_link(self):
+        """Silently, until the next boot."""
+        run("ip", "-n", self.lan, "link", "set", self.name, "nomaster").expect(0)
+
     def power_off(self):
         """No packet leaves and no process is warned, so the peers keep half-open connections."""
         run("ip", "-n", self.lan, "link", "delete", self.name)

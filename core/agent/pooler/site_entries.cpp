@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/algorithm/string/trim.hpp>
 
+#include "agent/pooler/files.hpp"
 #include "postgres/conninfo.hpp"
 
 namespace pgcm::agent {
@@ -27,15 +28,18 @@ std::string without_quotes(const std::string& text) {
 
 Result<DatabaseEntry> parse_database_entry(const std::string& line) {
     const auto name_end = line.find('=', line.starts_with('\'') ? line.find('\'', 1) : 0);
-    if (name_end == std::string::npos || name_end == 0) return fail("expected NAME = OPTIONS");
+    if (name_end == std::string::npos) return fail("expected NAME = OPTIONS");
+    const auto name = boost::trim_copy(line.substr(0, name_end));
+    if (name != "*" && !name.starts_with('\'') && !is_pooler_database_name(name))
+        return fail("a name without quotes can have only letters, digits and _.-");
 
-    DatabaseEntry entry{without_quotes(boost::trim_copy(line.substr(0, name_end)))};
+    DatabaseEntry entry{without_quotes(name)};
     for (auto rest = boost::trim_copy(line.substr(name_end + 1)); !rest.empty();) {
         const auto equals = rest.find('=');
         const auto key = boost::trim_copy(rest.substr(0, equals));
         rest = equals == std::string::npos ? "" : boost::trim_copy(rest.substr(equals + 1));
         const auto value = rest.substr(0, length_of_value(rest));
-        if (key.empty() || key.find(' ') != std::string::npos || value.empty())
+        if (!is_pooler_database_name(key) || value.empty())
             return fail("the options of " + entry.name + " are not KEY=VALUE");
         rest = boost::trim_copy(rest.substr(value.size()));
 

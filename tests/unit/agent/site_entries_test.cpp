@@ -47,6 +47,8 @@ TEST(SiteEntries, name_the_line_of_an_error_and_no_value) {
     EXPECT_EQ(error_in("[databases]\na = port=x"), "main:2: the port of a is not a number from 1 to 65535");
     for (const std::string options : {"password='secret", "secret", "password=", "password=se cret host=x", "=x"})
         EXPECT_EQ(error_in("[databases]\na = " + options), "main:2: the options of a are not KEY=VALUE") << options;
+    EXPECT_EQ(error_in("[databases]\na\xC2\xA0= host=x"),
+              "main:2: a name without quotes can have only letters, digits and _.-");
     EXPECT_EQ(error_in("%include x"), "main:1: no x");
     EXPECT_TRUE(error_in("%include x", {{"x", "%include x"}}).ends_with("x:1: %include is nested too deeply"));
 }
