@@ -45,16 +45,16 @@ class LossAnalysis {
     LossAnalysis(const Observation& lost, const Observation& primary, const View& view, const Policy& policy)
         : lost_(lost), primary_(primary), view_(view), policy_(policy), outlook_{lost.node} {}
 
-    LossOutlook run() && {
+    LossOutlook run() {
         if (survives(primary_))
             keep_primary();
         else
             replace_primary();
-        if (outlook_.reasons.empty()) return std::move(outlook_);
+        if (outlook_.reasons.empty()) return outlook_;
 
         outlook_.primary.reset();
         outlook_.outage.reset();
-        return std::move(outlook_);
+        return outlook_;
     }
 
   private:

@@ -5,12 +5,14 @@ import os
 import re
 import signal
 import time
+import tomllib
+from pathlib import Path
 
-from cluster import PGCM
+from cluster import PGCM, SOURCE, set_key
 from default_cluster import DefaultCluster
-from processes import run
+from processes import run, signal_all
 from scenario import main
-from waiting import PATIENCE, until
+from waiting import PATIENCE, Session, until
 
 AUTHORITY = """[ca]
 default_ca = own
@@ -33,6 +35,11 @@ def append(path, line):
     return lambda: path.write_text(before)
 
 
+def metric(node, name):
+    text = run("curl", "-fsS", "--noproxy", "*", f"http://{node.http}/metrics").expect(0).out
+    return float(re.search(rf"(?m)^{name}\b\S* (\S+)$", text)[1])
+
+
 class Evidence(DefaultCluster):
     def guarantee(self):
         return self.cluster.status(self.standbys[0])["guarantee"]
@@ -48,6 +55,25 @@ class Evidence(DefaultCluster):
         self.assertEqual(self.without(self.standbys[0]).expect(0).json["loss"]["primary"], self.primary.name)
         self.assertIn(self.without(self.primary).expect(0).json["winner"], [node.name for node in self.standbys])
         self.assertIn("is not a node", self.cluster.pgcm(self.primary, "elect", "--without", "p9").expect(2).err)
+        self.assertEqual(metric(self.primary, "pgcm_lossless"), 1)
+
+    def test_1_the_jq_example_of_elect_with_max_lag(self):
+        example = re.search(r"(?s)jq '(.*?)' \|", (SOURCE / "man/pgcm-elect.1").read_text())[1]
+        self.cluster.pgcm(self.primary, "config", "set", "failover.max_lag=16MB").expect(0)
+        view = run("jq", example, stdin=self.cluster.pgcm(self.primary, "probe").expect(0).out).expect(0).out
+        elected = self.cluster.pgcm(self.primary, "elect", "--view", "-", "--json", stdin=view).expect(0)
+        self.assertIn(elected.json["winner"], [node.name for node in self.standbys])
+        self.cluster.pgcm(self.primary, "config", "unset", "failover.max_lag").expect(0)
+
+    def test_1_statement_timeout_cancels_the_wait_of_a_commit_in_a_procedure(self):
+        """pgcm-guarantees(7) warns of this."""
+        receivers = [node.value("SELECT pid FROM pg_stat_wal_receiver") for node in self.standbys]
+        signal_all(receivers, signal.SIGSTOP)
+        self.addCleanup(signal_all, receivers, signal.SIGCONT)
+        with Session(self.primary.superuser) as session:
+            session.run("SET statement_timeout = 100")
+            session.run("DO 'BEGIN PERFORM lo_create(0); COMMIT; END'")
+            self.assertIn("might not have been replicated", "".join(session.connection.notices))
 
     def test_2_weak_durability(self):
         for setting in ("synchronous_commit=off", "synchronous_commit=remote_write", "fsync=off"):
@@ -56,6 +82,7 @@ class Evidence(DefaultCluster):
             alerts = self.wait_alert("commits_not_durable", *self.cluster)
             self.assertEqual((alerts[0]["severity"], alerts[0]["facts"]["value"]), ("critical", value))
             self.assertIn(f"commits can be lost, because {name} is {value}", self.guarantee()["text"])
+            until("the metric", lambda: metric(self.primary, "pgcm_lossless") == 0)
             self.settings("--reset", name).expect(0)
             self.cluster.healthy()
 
@@ -100,6 +127,19 @@ class Evidence(DefaultCluster):
         undo()
         standby.agent.send_signal(signal.SIGHUP)
 
+    def test_5_a_program_that_a_rejoin_would_miss(self):
+        standby, programs = self.standbys[0], self.cluster.base / "incomplete"
+        before = standby.toml.read_text()
+        programs.mkdir()
+        for program in Path(tomllib.loads(before)["postgres"]["bin_dir"]).iterdir():
+            if program.name != "pg_rewind":
+                (programs / program.name).symlink_to(program)
+        standby.toml.write_text(set_key(before, "postgres.bin_dir", f'"{programs}"'))
+        standby.agent.send_signal(signal.SIGHUP)
+        self.assertIn("pg_rewind", self.wait_alert("check_failed", standby)[0]["text"])
+        standby.toml.write_text(before)
+        standby.agent.send_signal(signal.SIGHUP)
+
     def install_certificate(self, node, days_used, days_left):
         folder = self.cluster.base / f"authority-{days_used}"
         folder.mkdir()
@@ -137,6 +177,7 @@ class Evidence(DefaultCluster):
         until(codes, lambda: {("agent_cannot_connect", locked_out.name),
                               ("failover_impossible", self.primary.name)} <= codes())
         self.assertIn(f"writes can stop if {self.primary.name}", self.cluster.status(server)["guarantee"]["text"])
+        self.assertIn(f"`pgcm elect --without {self.primary.name}`", str(self.cluster.status(server)["alerts"]))
         self.cluster.pgcm(server, "elect", "--without", self.primary.name).expect(5)
         hba.write_text(original)
         server.sql("SELECT pg_reload_conf()")
@@ -177,6 +218,18 @@ class Reports(DefaultCluster):
     def timeline(self, node):
         return self.cluster.pgcm(node, "history", "--timeline", "--json").expect(0).json
 
+    def test_a_refused_switchover_begins_with_the_deciding_cause(self):
+        lost, unpromotable = self.standbys
+        self.cluster.pgcm(self.primary, "alter", unpromotable.name, "nofailover=true").expect(0)
+        self.cluster.lose_host(lost)
+        error = self.cluster.pgcm(self.primary, "switchover", "--yes", "--json").expect(5).err
+        what, _, others = error.partition("Also:")
+        self.assertNotIn("does not accept", what)
+        self.assertIn(f"{lost.name} does not accept", others)
+        self.cluster.start_agents(lost)
+        self.cluster.healthy()
+        self.cluster.pgcm(self.primary, "alter", unpromotable.name, "nofailover=false").expect(0)
+
     def test_a_switchover_and_a_failover(self):
         first = self.primary
         self.cluster.pgcm(first, "switchover", "--yes").expect(0)
@@ -185,6 +238,7 @@ class Reports(DefaultCluster):
         self.assertRegex(second.log(), r"(?m)^\S+ +info +switchover: .*no commit was possible")
         for node in self.cluster:
             self.assertNotRegex(node.log(), r"(?m)^\S+ +\S+ +failover:")
+            self.assertEqual([metric(node, f"pgcm_{kind}_total") for kind in ("switchovers", "failovers")], [1, 0])
 
         with self.application() as clients:
             began = time.monotonic()

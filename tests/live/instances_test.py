@@ -100,6 +100,8 @@ class TwoClusters(Procedures):
             signal_all(server, signal.SIGKILL)
             new = self.sales.wait_primary(old)
             writer.wait_rows(20, new)
+            hints = " ".join(alert["text"] for alert in new.shell("sudo pgcm status -I sales --json").json["alerts"])
+            self.assertEqual(set(re.findall(r"`pgcm (\S+ \S+)", hints)), {"-I sales"}, hints)
             old.shell("systemctl start pgcm-watch@sales").expect(0)
             self.wait_both_healthy()
         self.assertEqual(writer.lost(new), [])
