@@ -67,8 +67,11 @@ asio::awaitable<Result<SiteEntries>> sort_entries(std::vector<DatabaseEntry> ent
         first_entry = entry.name;
     }
     if (site.following.empty())
-        co_return fail(ErrorCode::usage, "no entry of pgbouncer.ini names a node of the cluster",
-                       "add --database NAME for each entry that should follow the primary");
+        co_return fail(
+            ErrorCode::usage,
+            "no entry of pgbouncer.ini names a node of the cluster; it has " +
+                (site.staying.empty() ? "none" : output::joined(site.staying, std::mem_fn(&DatabaseEntry::name))),
+            "add --database NAME for each entry that should follow the primary");
     co_return site;
 }
 

@@ -5,6 +5,7 @@
 #include "agent/pooler/checks.hpp"
 #include "commands/blocking_cluster.hpp"
 #include "config/transition.hpp"
+#include "os/files.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -54,6 +55,24 @@ Result<void> check_entries_are_kept(const agent::PoolerState& before, const agen
     return {};
 }
 
+// Files that were written for another directory include another pgbouncer.ini, such as the one of the package.
+asio::awaitable<Result<void>> check_settings_are_kept(agent::PoolerConsole& console,
+                                                      std::map<std::string, std::string> before) {
+    const auto after = co_await console.settings();
+    if (!after) co_return fail(after.error());
+
+    for (const auto& [name, value] : *after) {
+        if (name == "conffile" || name == "server_login_retry" || before[name] == value) continue;
+        co_return fail(
+            ErrorCode::refused,
+            fmt::format("the files of the nodes would change {} of pooler {}", name, console.pooler().name.str()),
+            fmt::format("write them with --dir {}, where its file must be called pgbouncer.ini; if that "
+                        "was only edited since its last reload, repeat this command",
+                        parent_of(before["conffile"])));
+    }
+    co_return Result<void>{};
+}
+
 // Loading the primary's file proves that the files are installed, and that the role is an administrator. After a
 // failure, the pooler has its former file again.
 asio::awaitable<Result<void>> take_over(agent::PoolerConsole& console, const config::Config& config, Address primary) {
@@ -61,17 +80,18 @@ asio::awaitable<Result<void>> take_over(agent::PoolerConsole& console, const con
     if (!done) co_return done;
     const auto before = co_await console.state();
     if (!before) co_return fail(before.error());
-    const auto former_file = co_await console.setting("conffile");
-    if (!former_file) co_return fail(former_file.error());
+    auto former_settings = co_await console.settings();
+    if (!former_settings) co_return fail(former_settings.error());
 
     done = co_await console.repoint(primary);
     if (!done) co_return done;
     const auto after = co_await console.state();
     if (!after) co_return fail(after.error());
 
-    done = check_entries_are_kept(*before, *after, console.pooler());
+    done = co_await check_settings_are_kept(console, *former_settings);
+    if (done) done = check_entries_are_kept(*before, *after, console.pooler());
     if (done) done = co_await agent::check_pooler(console, *after, config, agent::StrayEntries::all);
-    if (!done) (void)co_await console.load(*former_file);
+    if (!done) (void)co_await console.load((*former_settings)["conffile"]);
     co_return done;
 }
 

@@ -126,6 +126,17 @@ class SitePooler(PooledCluster):
         self.add(pooler)
         self.assertEqual(self.entry(pooler, "postgres")["pool_size"], 50)
 
+    def test_2_files_for_another_directory_are_refused(self):
+        pooler, other = self.start_pooler(10), self.cluster.base / "package"
+        other.mkdir()
+        (other / "pgbouncer.ini").write_text("[pgbouncer]\nauth_type = md5\n")
+        self.pgcm("config", "pgbouncer", "--output", pooler.dir, "--dir", other)
+        self.assertIn(f"--dir {pooler.dir}", self.pgcm("pooler", "add", pooler.name, pooler.conninfo, code=5).err)
+        self.assertEqual(pooler.writes_to(), self.primary.host)
+
+        pooler.write_files()
+        self.add(pooler)
+
     def add_entry(self, pooler, name):
         with open(pooler.main_file, "a") as file:
             file.write(f"[databases]\n{name} = host={self.primary.host} port={self.primary.port} dbname=postgres\n")

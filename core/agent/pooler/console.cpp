@@ -61,7 +61,8 @@ PoolerConsole::Task<PoolerConsole::Rows> PoolerConsole::run(std::string command,
             co_return fail(ErrorCode::refused,
                            fmt::format("could not connect to the console of pooler {}: {}", pooler_.name.str(),
                                        opened.error().message),
-                           "check its address, admin_users and auth_file; `pgcm pooler remove` takes it out");
+                           "check its address, admin_users, auth_file and auth_hba_file; to do without a pooler that "
+                           "is lost, run `pgcm pooler remove`");
     }
     const auto tables = co_await session_.query(command, timeout > 0ms ? timeout : timeout_);
     if (!tables)
@@ -105,11 +106,19 @@ PoolerConsole::Task<PoolerState> PoolerConsole::state() {
     co_return state;
 }
 
+PoolerConsole::Task<std::map<std::string, std::string>> PoolerConsole::settings() {
+    auto rows = co_await run("SHOW CONFIG");
+    if (!rows) co_return fail(rows.error());
+
+    std::map<std::string, std::string> values;
+    for (auto& row : *rows) values[row["key"]] = row["value"];
+    co_return values;
+}
+
 PoolerConsole::Task<std::string> PoolerConsole::setting(std::string name) {
-    auto settings = co_await run("SHOW CONFIG");
-    if (!settings) co_return fail(settings.error());
-    for (auto& row : *settings)
-        if (row["key"] == name) co_return row["value"];
+    const auto values = co_await settings();
+    if (!values) co_return fail(values.error());
+    if (const auto found = values->find(name); found != values->end()) co_return found->second;
     co_return fail(fmt::format("pooler {} has no setting {}", pooler_.name.str(), name));
 }
 

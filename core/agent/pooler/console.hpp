@@ -12,7 +12,8 @@ inline constexpr std::string_view pause_holder_session = "pgcm-pause";
 Address pooler_address(const config::Pooler& pooler);
 
 inline constexpr const char* pooler_files_hint =
-    "install the files of `pgcm config pgbouncer --output DIR`, with its pgbouncer.ini in DIR, and reload PgBouncer";
+    "copy its pgbouncer.ini into DIR, run `pgcm config pgbouncer --output DIR` (with --dir if PgBouncer's directory "
+    "is not /etc/pgbouncer), install the files, and reload PgBouncer";
 
 // The name under which PoolerConsole::show_fallback_entry() shows "*".
 inline constexpr std::string_view fallback_sample_database = "pgcm_sample";
@@ -46,6 +47,7 @@ class PoolerConsole {
 
     // Each call connects if needed, and its error names the pooler.
     Task<PoolerState> state();
+    Task<std::map<std::string, std::string>> settings();
     Task<std::string> setting(std::string name);
     // Loads the file of the node at that address. Error: refused, and the pooler keeps its present file.
     Task<void> repoint(Address address);

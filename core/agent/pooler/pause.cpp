@@ -31,7 +31,10 @@ asio::awaitable<Error> drain_failure(PoolerConsole& console, milliseconds timeou
     auto what =
         fmt::format("pooler {} did not pause within {}", console.pooler().name.str(), output::duration(timeout));
     if (sessions && !sessions->empty()) what += ", because of the session with " + *sessions;
-    if (mode == "session") what += "; with pool_mode = session, a client keeps its server until it disconnects";
+    if (mode == "session")
+        what +=
+            "; with pool_mode = session, a client keeps its server until it disconnects, so disconnect it or use "
+            "transaction pooling";
     co_return Error{ErrorCode::refused, what + "; nothing was changed",
                     "retry when that transaction has ended, or raise timing.drain_timeout"};
 }
