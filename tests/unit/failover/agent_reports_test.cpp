@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "failover/alerts.hpp"
+#include "failover/membership/recovery.hpp"
 #include "failover/readiness.hpp"
 #include "model/agent_status.hpp"
 #include "watched_cluster.hpp"
@@ -135,6 +136,27 @@ TEST_F(EvidenceAlerts, WeakDurabilityUnderStrict) {
     a().weak_durability = b().weak_durability = {{"synchronous_commit", "off", "role app"}};
     EXPECT_EQ(readiness(), "warning commits_not_durable a;");
     EXPECT_EQ(assess_readiness(view, policy)[0].facts.back(), (Fact{"scope", "role app"}));
+}
+
+TEST_F(EvidenceAlerts, ANonPromotableStandbyMayDoWithoutFsync) {
+    auto& copy = view.copies.emplace_back(c());
+    copy.node = policy.copies.emplace_back().name = called("d");
+    copy.weak_durability = {{"fsync", "off", ""}};
+    EXPECT_EQ(readiness().find("commits_not_durable"), std::string::npos);
+}
+
+TEST_F(EvidenceAlerts, ALoneServerIsAWarningOnlyAfterARecovery) {
+    view.nodes.resize(1);
+    policy.nodes.resize(1);
+    policy.instance = "sales";
+    const auto no_standby = [&] {
+        const auto alerts = assess(view, policy);
+        const auto found = std::ranges::find(alerts, AlertCode::no_standby, &Alert::code);
+        return found != alerts.end() ? std::optional{*found} : std::nullopt;
+    };
+    EXPECT_EQ(no_standby(), (Alert{AlertCode::no_standby, Severity::notice, {}, {}, "sales"}));
+    policy.members.term = recovery_term_step;
+    EXPECT_EQ(no_standby().value().severity, Severity::warning);
 }
 
 TEST_F(EvidenceAlerts, WeakDurabilityWithoutStrict) {

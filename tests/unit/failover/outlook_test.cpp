@@ -199,6 +199,29 @@ TEST(Outlook, AStalledStreamConfirmsNothing) {
     EXPECT_EQ(cluster.without("b"), "commits_would_wait a;");
 }
 
+TEST(Outlook, AStandbyThatRejectsLoginsIsNotCountedOn) {
+    Cluster cluster;
+    cluster.c().reach = Reach::rejecting;
+    EXPECT_EQ(cluster.without("b"), "commits_would_wait a;");
+
+    Cluster five{cluster_of(0b11111, 2)};
+    five.c().reach = Reach::rejecting;
+    EXPECT_TRUE(five.without("a").starts_with("b ")) << "nor is it taken for a primary that is alive";
+}
+
+TEST(Outlook, AWitnessConfirmsNoCommit) {
+    Cluster pair{pair_with_witness()};
+    pair.stop_streaming(pair.b());
+    EXPECT_EQ(pair.without("w"), "a 0");
+}
+
+TEST(Outlook, AStandbyNeedsItsAgentAlsoWhereTheCandidateHidesItsSessions) {
+    Cluster cluster;
+    cluster.stop_agent(cluster.c());
+    cluster.b().sessions.reset();
+    EXPECT_EQ(cluster.without("a"), "standbys_missing b;commits_would_wait b;");
+}
+
 TEST(Outlook, UnmanagedNamesAreNeverRelaxed) {
     Cluster cluster{cluster_of(0b111)};
     cluster.policy.sync_mode = SyncMode::off;

@@ -281,6 +281,35 @@ TEST(Router, tells_metrics_of_the_moment) {
     EXPECT_EQ(ask("/metrics", nullptr).status, 503);
 }
 
+TEST(Router, counts_a_requested_change_of_primary_as_a_switchover) {
+    auto before = sample(), after = sample();
+    before.view.nodes[0].switchover = {"id", test::name("p1"), test::name("p2"), Timeline{1}, "", {}, WallTime{1min},
+                                       ""};
+    after.view.nodes = {test::node("p1", Role::standby, 0x5000), test::node("p2", Role::primary, 0x6000)};
+    const Published snapshot = published(after);
+    Recent recent;
+    recent.add(published(before));
+    recent.add(snapshot);
+
+    const auto body = answer({"GET", "/metrics", {}, {}, Peer::loopback}, {&snapshot, soon, &recent, {}, {}}).body;
+    EXPECT_NE(body.find("pgcm_switchovers_total{scope=\"main\",name=\"p1\"} 1\n"), std::string::npos) << body;
+    EXPECT_NE(body.find("pgcm_failovers_total{scope=\"main\",name=\"p1\"} 0\n"), std::string::npos);
+}
+
+TEST(Router, states_the_guarantee_that_is_computed_once_for_each_turn) {
+    const auto policy = std::make_shared<Policy>();
+    policy->nodes.emplace_back().name = test::name("p1");
+    auto seen = sample();
+    seen.policy = policy;
+    const Published snapshot = published(seen);
+    EXPECT_EQ(json::parse(ask("/status", &snapshot).body).at("guarantee").at("tolerated_failures"), 0);
+
+    const auto first = snapshot.guarantee().value().text;
+    policy->nodes.emplace_back().name = test::name("p2");
+    EXPECT_EQ(snapshot.guarantee().value().text, first);
+    EXPECT_NE(published(seen).guarantee().value().text, first);
+}
+
 TEST(Access, takes_the_token_in_either_form_and_nothing_else) {
     for (const auto* const wrong : {"", "secret", "Bearer", "Bearer ", "Bearer secretx", "Bearer Secret",
                                     "Basic secret", "Basic c2VjcmV0", "Basic !!!!", "Digest secret", "Bearersecret"})
