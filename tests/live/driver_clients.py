@@ -105,8 +105,10 @@ class DriverClients:
         return max(after - before for before, after in zip(times, times[1:]))
 
     def failed(self):
-        """The first error of each client that had one."""
-        return {name: errors[0][1] for name, errors in self.errors.items() if errors}
+        """The first error of each client that had one after its first commit. The first logins compete."""
+        later = {name: [text for at, text in errors if at > self.commits[name][0].acknowledged]
+                 for name, errors in list(self.errors.items())}
+        return {name: texts[0] for name, texts in later.items() if texts}
 
     def lost(self, node):
         acknowledged = {(name, commit.number) for name, commits in self.commits.items() for commit in commits}

@@ -201,4 +201,4 @@ class LongQuery(OnRoutedHosts):
 
 
 if __name__ == "__main__":
-    main()
+    main(seconds=840 + LONG_QUERY_SECONDS)

@@ -60,8 +60,8 @@ class Scenario(unittest.TestCase):
         self.assertEqual(primary.timeline(), timeline_before + 1, "one promotion makes one new timeline")
 
 
-def main():
+def main(seconds=840):
     """Runs the tests of the file; what hangs is shown, removed and failed before ctest ends it (CMakeLists.txt)."""
-    guard(seconds=840)
+    guard(seconds=seconds)
     sys.stdout.reconfigure(line_buffering=True)
     unittest.main(verbosity=2, buffer=False)
