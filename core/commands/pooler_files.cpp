@@ -48,13 +48,19 @@ asio::awaitable<Result<SiteEntries>> sort_entries(std::vector<DatabaseEntry> ent
         return output::joined(nodes, std::mem_fn(&NodeName::str), ",");
     };
 
+    // The file that pgcm prints names the primary of that day, which may have left the cluster since.
+    const auto printed_route = std::ranges::find(entries, agent::route_database, &DatabaseEntry::name);
+
     for (const auto& entry : entries) {
         if (agent::is_own_pooler_entry(entry.name)) continue;
         const bool is_named = std::ranges::count(named, entry.name) > 0;
+        const bool is_kept = std::ranges::count(kept, entry.name) > 0;
         std::vector<NodeName> nodes;
-        if (!is_named && std::ranges::count(kept, entry.name) == 0)
-            nodes = co_await agent::nodes_at(entry.address, config, resolver);
-        (is_named || !nodes.empty() ? site.following : site.staying).push_back(entry);
+        if (!is_named && !is_kept) nodes = co_await agent::nodes_at(entry.address, config, resolver);
+
+        const bool is_on_route = printed_route != entries.end() && entry.address == printed_route->address;
+        const bool follows = is_named || !nodes.empty() || (is_on_route && !is_kept);
+        (follows ? site.following : site.staying).push_back(entry);
         if (nodes.empty()) continue;
 
         // One of the two is probably for readers.
