@@ -260,6 +260,7 @@ class Coordinator {
         const auto commits = serve_until(standbys_timeout, [this](const View&) { return primary_.can_commit(); });
         if (!commits) return fail(commits.error());
         if (!*commits) return fail("commits still wait for a synchronous standby", "on the standbys: pgcm history");
+        forget_former_version();
         resume_poolers();
         const auto outage = output::duration(now() - record_.outage_began.value_or(now()));
         return "writes were unavailable for " + outage + (goes_forward() ? "" : wait_until_streaming());
@@ -277,6 +278,14 @@ class Coordinator {
         };
         if (cluster_.wait_until(config().command_timeout, all_stream)) return "";
         return fmt::format("; not streaming yet: {}; see `pgcm status`", fmt::join(missing, ", "));
+    }
+
+    // Also without a pause, which an interrupted upgrade has lost. A pooler that is down forgets it at its start.
+    void forget_former_version() {
+        for (const auto& pooler : config().poolers) {
+            agent::PoolerConsole console{cluster_.executor(), config(), pooler};
+            (void)cluster_.run(console.reconnect());
+        }
     }
 
     void resume_poolers() {

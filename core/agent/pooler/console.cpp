@@ -137,7 +137,11 @@ PoolerConsole::Task<void> PoolerConsole::repoint(Address address) {
     auto done = co_await load(file);
     if (!done) co_return done;
     const auto now = co_await state();
-    if (now && now->route == address && !now->nodes.empty()) co_return co_await limit_login_retry();
+    if (now && now->route == address && !now->nodes.empty()) {
+        // An error would keep the caller from ending the transactions that hang on the former primary.
+        (void)co_await limit_login_retry();
+        co_return done;
+    }
 
     (void)co_await order("SET conffile = " + console_quoted(*current, "'"));
     co_return fail(ErrorCode::refused, fmt::format("pooler {} could not load {}", pooler_.name.str(), file),
@@ -219,11 +223,6 @@ PoolerConsole::Task<void> PoolerConsole::pause(milliseconds timeout) {
 
 // RESUME fails on a pooler that is not paused. The mark goes last, so that the next agent repeats all of this.
 PoolerConsole::Task<void> PoolerConsole::resume() {
-    // RECONNECT drops the server version that it announces to clients, which an upgrade has changed. After a pause that
-    // did not complete, it could end sessions.
-    const auto servers = co_await run("SHOW SERVERS");
-    if (servers && servers->empty()) (void)co_await order("RECONNECT");
-
     auto resumed = co_await order("RESUME");
     if (!resumed && !session_.connected()) co_return resumed;
     co_return co_await unmark_paused();
@@ -231,6 +230,10 @@ PoolerConsole::Task<void> PoolerConsole::resume() {
 
 PoolerConsole::Task<void> PoolerConsole::unmark_paused() {
     return order(fmt::format("ENABLE {}", route_database));
+}
+
+PoolerConsole::Task<void> PoolerConsole::reconnect() {
+    return order("RECONNECT");
 }
 
 PoolerConsole::Task<void> PoolerConsole::heartbeat() {

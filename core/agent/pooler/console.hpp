@@ -69,6 +69,8 @@ class PoolerConsole {
     // Ends the pause that mark_paused() announced. Databases that were paused one by one stay paused.
     Task<void> resume();
     Task<void> unmark_paused();
+    // Replaces each server connection when it is released, and forgets the server version that it announces to clients.
+    Task<void> reconnect();
     Task<void> heartbeat();
     // A text that changes each second while the holder of a pause is alive; empty if it is not connected.
     Task<std::string> holder_activity();
