@@ -46,6 +46,8 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
       tick_(io),
       again_(io),
       host_tick_(io) {
+    if (options_.routes_clients() && !options_.once && !config_.network.virtual_ip.empty())
+        virtual_ip_.emplace(config_, around_.clock, around_.log);
     if (!options_.acts) return;
     local_node_.emplace(config_, around_.clock, options_.dry_run, [this](const Step& step) { report_step(step); });
     action_executor_ = local_node_->action_executor(observer_.resolver());
@@ -73,7 +75,6 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
     host_checks_.emplace(io, config_);
     if (!options_.once)
         node_checker_.emplace(io.get_executor(), config_, around_.clock, observer_, local_node_->data());
-    if (!options_.once && !config_.network.virtual_ip.empty()) virtual_ip_.emplace(config_, around_.clock, around_.log);
     hooks_ = std::make_unique<Hooks>(io.get_executor(), config_, around_.clock,
                                      [this](Level level, const std::string& text, const Facts& facts) {
                                          around_.log.say(level, "hook", text, facts);
@@ -337,7 +338,7 @@ asio::awaitable<void> Agent::watch() {
     if (action_executor_) asio::co_spawn(io_, keep_host_current(), rethrow);
     if (options_.for_real() && config_.server.managed) hba_updater_.start();
     if (options_.for_real()) check_for_proposed_witness();
-    if (options_.for_real() || options_.tends_poolers) poolers_.start();
+    if (options_.routes_clients()) poolers_.start();
     tell_ready();
     while (!stopping_) {
         tick_.expires_after(scans_.until_next(around_.clock.now()));

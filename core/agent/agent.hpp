@@ -27,11 +27,13 @@ struct RunOptions {
     bool dry_run = false;  // decides and reports the same, does nothing; no other agent may count on this one
     bool tells = false;    // NDJSON on standard output
     int verbosity = 0;
-    bool tends_poolers = false;  // even though it does not act
+    bool is_held = false;  // by a major upgrade: it does not act, but clients must still reach the primary
     // For SIGHUP, and for a new list of members; a host without a node keeps none on disk, and is told its last one.
     std::function<Result<config::Config>(const std::optional<config::Members>& told)> reread;
     // Changes something: runs hooks, writes the state directory.
     bool for_real() const { return acts && !dry_run; }
+    // Tends the poolers and the virtual IP address.
+    bool routes_clients() const { return for_real() || is_held; }
 };
 
 class Agent {
@@ -134,7 +136,7 @@ class Agent {
     std::optional<HostChecks> host_checks_;      // empty where nothing is acted on
     std::optional<SlotKeeper> slot_keeper_;      // empty unless it acts, and stays for longer than one turn
     std::optional<NodeChecker> node_checker_;    // likewise
-    std::optional<VirtualIpKeeper> virtual_ip_;  // likewise, and only with network.virtual_ip
+    std::optional<VirtualIpKeeper> virtual_ip_;  // empty without network.virtual_ip, or unless it routes clients
     OutageMeter outage_;
     BootTime promoted_at_{};  // when the last promotion of the local server ended
     const std::shared_ptr<const Policy> shared_policy_ = std::make_shared<const Policy>(config_.policy);  // for HTTP

@@ -260,8 +260,8 @@ class Runner {
         agent.stop();
     }
 
-    // PROTOCOL.md, "Major upgrades". The worker runs the server, so there is no lease and no guard. Health checks and
-    // poolers follow the only primary.
+    // PROTOCOL.md, "Major upgrades". The worker runs the server, so there is no lease and no guard. Health checks,
+    // poolers and the virtual IP address follow the only primary.
     Result<void> observe_during_upgrade(State& remembered) {
         if (!workers_.is_agent_held()) return {};
         log_.say(Level::warning, "upgrade", "the agent only observes until the upgrade releases it: no failover");
@@ -272,7 +272,7 @@ class Runner {
 
         auto options = options_;
         options.acts = false;
-        options.tends_poolers = true;
+        options.is_held = true;
         while (!ending_ && (workers_.is_agent_held() || !watch_lock_.try_lock("watch"))) {
             auto config = config_;
             config.policy.quorum = Quorum::any;

@@ -67,7 +67,7 @@ function(pgcm_drivers_test name)
     set_tests_properties(live_${name} PROPERTIES TIMEOUT 1500)
 endfunction()
 pgcm_drivers_test(drivers Drivers Haproxy)
-pgcm_drivers_test(virtual_ip VirtualIp)
+pgcm_drivers_test(virtual_ip VirtualIp VirtualIpInUpgrade)
 pgcm_drivers_test(long_query LongQuery)
 
 # pgcm_fleets_test(NAME FILE [CLASS...] [NEEDS need...])

@@ -4,6 +4,7 @@ import os
 import re
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import set_key
 from driver_clients import DriverClients
@@ -186,6 +187,23 @@ class VirtualIp(OnRoutedHosts):
         for node, text in texts.items():
             node.toml.write_text(text)
             node.shell("systemctl reload pgcm-watch").expect(0)
+
+
+class VirtualIpInUpgrade(OnRoutedHosts):
+    def test_clients_commit_while_the_agents_are_held(self):
+        """The standbys are cloned meanwhile, which takes as long as the data is large."""
+        self.cluster.install_server(17)
+        dsn = self.cluster.dsns(["psql/virtual-ip/sending"]).popitem()[1]
+        insert = "INSERT INTO orders VALUES (0, 0) RETURNING current_setting('server_version_num')::int / 10000"
+        hold, while_held = self.p1.state / "upgrade.hold", []
+        with ThreadPoolExecutor() as pool:
+            upgrade = pool.submit(self.cluster.pgcm_as_root, "upgrade --to 17 --yes", node=self.p1)
+            while not upgrade.done():
+                version = self.psql(dsn, "-qc", insert).out.strip()
+                while_held += [version] * hold.exists()
+                time.sleep(0.1)
+            upgrade.result()
+        self.assertIn("17", while_held)
 
 
 class LongQuery(OnRoutedHosts):
