@@ -244,7 +244,10 @@ class Follow {
     Done point() {
         if (right_ && complete_ && settings_["wal_retrieve_retry_interval"] == "100") {
             runner_.skip("primary_conninfo", "point it at " + request_.to.str(), "already set");
-            co_return Result<void>{};
+            if (!walreceiver_.empty()) co_return Result<void>{};
+            // A startup process that has paused for a setting that is too low starts no WAL receiver either.
+            co_return co_await runner_.step("settings", "check the settings that hot standby requires",
+                                            [this] { return raise_settings(site_, local_); });
         }
         auto done = co_await runner_.run(steps());
         if (done || !changed_ || walreceiver_.empty() || done.error().code == ErrorCode::interrupted) co_return done;
