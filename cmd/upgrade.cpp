@@ -14,7 +14,7 @@ struct UpgradeArguments {
     std::optional<int> to;
     std::string bin_dir;
     std::vector<std::string> settings;
-    bool checks = false, rolls_back = false, finishes = false, abandons = false;
+    bool checks = false, rolls_back = false, finishes = false, abandons = false, never_links = false;
     ChangeOptions flags;
 };
 
@@ -30,8 +30,9 @@ Result<upgrade::Target> upgrade_target(const UpgradeArguments& arguments) {
     return target;
 }
 
-Result<int> check_upgrade(const config::Config& config, const upgrade::Target& target, const Options& options) {
-    const auto check = upgrade::check_upgrade(config, target, progress(options));
+Result<int> check_upgrade(const config::Config& config, const upgrade::Target& target,
+                          const upgrade::CommandOptions& wanted, const Options& options) {
+    const auto check = upgrade::check_upgrade(config, target, wanted);
     if (!check) return fail(check.error());
     return print(options.for_people() ? upgrade::check_text(*check, options.style()) : upgrade::check_json(*check),
                  check->first_problem() ? refused : done);
@@ -57,11 +58,13 @@ Result<int> run_upgrade(const UpgradeArguments& arguments, const Options& option
     if (!target) return fail(target.error());
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
-    if (arguments.checks) return check_upgrade(*config, *target, options);
 
-    const upgrade::CommandOptions wanted{arguments.flags.dry_run, progress(options), [&](const std::string& plan) {
-                                             return agree_to_upgrade(plan, arguments.flags, options);
-                                         }};
+    const auto agree = [&](const std::string& plan) { return agree_to_upgrade(plan, arguments.flags, options); };
+    const upgrade::CommandOptions wanted{arguments.flags.dry_run, progress(options), agree, !arguments.never_links};
+    if (arguments.checks) return check_upgrade(*config, *target, wanted, options);
+
+        arguments.abandons || (arguments.rolls_back && upgrade::is_worker_needed(config->state_dir));
+
     const auto operation = arguments.abandons     ? upgrade::abandon_upgrade(*config, arguments.rolls_back, wanted)
                            : arguments.rolls_back ? upgrade::roll_back(*config, wanted)
                            : arguments.finishes   ? upgrade::finish_upgrade(*config, wanted)
@@ -88,6 +91,8 @@ Command add_upgrade(CLI::App& app, Options& options) {
         ->type_name("SETTING")
         ->expected(1)
         ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
+        ->needs(to);
+    command->add_flag("--no-link", arguments->never_links, "Never use hard links: each node keeps its old data")
         ->needs(to);
     command->add_flag("--rollback", arguments->rolls_back,
                       "Return to the old copy, and lose the writes since the upgrade");

@@ -14,9 +14,7 @@ struct LockKeys {
     std::int32_t term_class;    // with a term: the holder promised it
     std::int32_t favour_class;  // with favour_key(node): the last holder let go in favour of that node
     std::int32_t told_class;    // with told_key(): what the holder tells of its vote
-    // On the primary. With 1: this standby is down to be rebuilt; 2: a command changes the members; 3: one asks for a
-    // switchover.
-    std::int32_t turn_class;
+    std::int32_t turn_class;    // with a TurnLock of protocol.hpp
     bool operator==(const LockKeys&) const = default;
 };
 inline constexpr std::int32_t lease_object = 1;

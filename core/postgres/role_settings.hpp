@@ -4,16 +4,9 @@
 
 #include "model/lease.hpp"
 #include "model/request.hpp"
+#include "postgres/protocol.hpp"
 
 namespace pgcm::postgres {
-
-inline constexpr std::string_view mark_setting = "pgcm.promotion";
-inline constexpr std::string_view pause_setting = "pgcm.pause";
-inline constexpr std::string_view switchover_setting = "pgcm.switchover";
-inline constexpr std::string_view rebuild_setting = "pgcm.rebuild";
-inline constexpr std::string_view operation_setting = "pgcm.operation";
-// The edition, a blank, and the sections [[node]] and [[witness]] as TOML.
-inline constexpr std::string_view members_setting = "pgcm.members";
 
 // "<id>/<timeline>/<lsn>/<term>". `at`: where the promotion was asked for; for people who read the catalog.
 std::string mark_text(const PromotionMark& mark, Lsn at);

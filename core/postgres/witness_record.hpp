@@ -6,6 +6,7 @@
 
 #include "model/edition.hpp"
 #include "postgres/lock_keys.hpp"
+#include "postgres/protocol.hpp"
 #include "postgres/session.hpp"
 
 namespace pgcm::postgres {
@@ -40,7 +41,7 @@ class WitnessRecord {
     std::string read_logins() const { return fmt::format("SELECT convert_from(lo_get({}), 'UTF8');", oid_); }
 
   private:
-    static constexpr int lock_object = 2;
+    static constexpr int lock_object = static_cast<int>(TurnLock::membership);
 
     // An object of another role is ignored, or any user of the database could block the vote.
     std::string exists() const {

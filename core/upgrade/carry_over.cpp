@@ -5,10 +5,12 @@
 
 #include <boost/algorithm/string/replace.hpp>
 #include <boost/algorithm/string/trim.hpp>
+#include <filesystem>
 
 #include "bootstrap/programs.hpp"
 #include "os/files.hpp"
 #include "os/process.hpp"
+#include "server/data_directory/used_places.hpp"
 #include "upgrade/layout.hpp"
 
 namespace pgcm::upgrade {
@@ -24,30 +26,72 @@ void replace_directory(std::string& line, const std::string& old_path, const std
     }
 }
 
-bool is_configuration_file(const std::string& name) {
-    return std::ranges::any_of(std::array{".conf", ".crt", ".key", ".crl", ".pem"},
-                               [&](const char* ending) { return name.ends_with(ending); });
+// What the server or pgcm has made in a data directory, or in a folder of it.
+bool is_generated(const std::string& name) {
+    constexpr auto names = std::to_array<std::string_view>(
+        {"PG_VERSION", "postgresql.auto.conf", "current_logfiles", "log", "pg_log", "lost+found", "core"});
+    constexpr auto beginnings = std::to_array<std::string_view>(
+        {"postmaster.", "backup_label", "backup_manifest", "tablespace_map", "pgsql_tmp", "pgcm", ".s.PGSQL."});
+    constexpr auto endings = std::to_array<std::string_view>({".signal", ".log", ".csv"});
+    if (server::is_configuration(name)) return name == "postgresql.auto.conf";
+    return server::is_postgres_directory(name) || std::ranges::count(names, name) > 0 ||
+           std::ranges::any_of(beginnings, [&](auto beginning) { return name.starts_with(beginning); }) ||
+           std::ranges::any_of(endings, [&](auto ending) { return name.ends_with(ending); });
 }
 
 class CarryOver {
   public:
     CarryOver(const Copy& from, const Copy& to) : from_(from), to_(to) {}
 
-    // Of a data directory, only what a clone keeps too.
-    Result<void> copy_directory(const std::string& source, const std::string& target, bool everything) const {
+    // A setting or an include directive may name any file, so all that could be configuration is copied.
+    Result<void> copy_directory(const std::string& source, const std::string& target, bool is_data) const {
         const auto names = names_in(source);
         if (!names) return fail(names.error());
         auto done = make_directories(target, facts_of(source).value_or(FileFacts{}).ownership.mode | 0700U);
-
-        for (const auto& name : *names) {
-            const auto facts = facts_of(source + "/" + name);
-            if (!done || !facts) continue;
-            if (facts->kind == FileKind::directory && (everything || name == "conf.d"))
-                done = copy_directory(source + "/" + name, target + "/" + name, true);
-            else if (facts->kind == FileKind::regular && (everything || is_configuration_file(name)))
-                done = copy_file(source + "/" + name, target + "/" + name, facts->ownership.mode);
-        }
+        for (const auto& name : *names)
+            if (done && !(is_data && is_generated(name)))
+                done = copy_entry(fmt::format("{}/{}", source, name), fmt::format("{}/{}", target, name), is_data);
         return done;
+    }
+
+    Result<void> copy_entry(const std::string& source, const std::string& target, bool is_data) const {
+        constexpr std::uint64_t largest_configuration = 1U << 20U;
+        const auto facts = facts_of(source);
+        // The server runs as this user, so it does not read such a file either.
+        if (!facts || refusal(source, to_read)) return {};
+        // The new version may need other paths and parameters in its configuration files than the old one.
+        const bool is_edited = source.ends_with(".conf") || source.ends_with("/conf.d");
+        if (leads_outside(source) && !is_edited) return copy_link(source, target);
+
+        if (facts->kind == FileKind::directory) {
+            const bool holds_data = is_mount_point(source) || exists(source + "/PG_VERSION").value_or(false);
+            const bool is_loop = is_link(source) && is_within(resolved_path(parent_of(source)), resolved_path(source));
+            return is_loop || (is_data && holds_data) ? Result<void>{} : copy_directory(source, target, is_data);
+        }
+        const bool is_small = facts->size <= largest_configuration || server::is_configuration(source);
+        if (facts->kind != FileKind::regular || (is_data && !is_small)) return {};
+
+        // The server accepts a key that its group may read only from root, and the copy belongs to the server's user.
+        const bool changes_owner = owner_name(source) != user_name();
+        const bool is_public = (facts->ownership.mode & 0004U) != 0;
+        return copy_file(source, target, changes_owner && !is_public ? 0600U : facts->ownership.mode);
+    }
+
+    bool leads_outside(const std::string& path) const {
+        const auto is_inside = [&](const std::string& directory) {
+            return is_within(resolved_path(path), resolved_path(directory));
+        };
+        return is_link(path) && std::ranges::none_of(directories_of(from_), is_inside);
+    }
+
+    // A tool that renews certificates changes what the link leads to.
+    static Result<void> copy_link(const std::string& source, const std::string& target) {
+        namespace fs = std::filesystem;
+        std::error_code error;
+        const auto destination = fs::path{resolved_path(parent_of(source))} / fs::read_symlink(source, error);
+        if (!error) fs::remove(target, error);
+        if (!error) fs::create_symlink(destination.lexically_normal(), target, error);
+        return error ? fail(system_error("could not copy the symbolic link", source, error.value())) : Result<void>{};
     }
 
     Result<void> copy_file(const std::string& source, const std::string& target, std::uint32_t mode) const {
@@ -86,8 +130,10 @@ class CarryOver {
         if (parts.size() != 5 || !parts[0].ends_with("unrecognized configuration parameter ")) return std::nullopt;
         const auto& path = parts[3];
         // A file elsewhere is also the old version's.
-        if (!path.starts_with(config_dir_of(to_) + "/") && !path.starts_with(to_.paths.data_dir + "/"))
-            return std::nullopt;
+        const auto is_inside = [&](const std::string& directory) {
+            return is_within(resolved_path(path), resolved_path(directory));
+        };
+        if (std::ranges::none_of(directories_of(to_), is_inside)) return std::nullopt;
 
         auto lines = postgres::split(read_file(path).value_or("").value_or(""), '\n');
         const auto number = std::strtoul(parts[4].substr(parts[4].rfind(' ') + 1).c_str(), nullptr, 10);
@@ -105,9 +151,12 @@ class CarryOver {
 
 std::string with_new_paths(const std::string& text, const Copy& from, const Copy& to) {
     const auto name = debian_name_of(from);
+    const auto data_dir = without_trailing_slash(from.paths.data_dir);
+    const auto real_data_dir = resolved_path(data_dir);
     auto lines = postgres::split(text, '\n');
     for (auto& line : lines) {
-        replace_directory(line, without_trailing_slash(from.paths.data_dir), to.paths.data_dir);
+        replace_directory(line, data_dir, to.paths.data_dir);
+        if (real_data_dir != data_dir) replace_directory(line, real_data_dir, to.paths.data_dir);
         if (has_own_config_dir(from)) replace_directory(line, config_dir_of(from), config_dir_of(to));
 
         const auto setting = boost::trim_left_copy(line);
@@ -123,8 +172,9 @@ std::string with_new_paths(const std::string& text, const Copy& from, const Copy
 Result<std::vector<std::string>> carry_over_configuration(const Copy& from, const Copy& to,
                                                           const server::Parameters& settings) {
     const CarryOver carry_over{from, to};
-    auto done = make_directories(to.paths.data_dir);
-    if (done) done = carry_over.copy_directory(config_dir_of(from), config_dir_of(to), has_own_config_dir(from));
+    auto done = carry_over.copy_directory(from.paths.data_dir, to.paths.data_dir, true);
+    if (done && has_own_config_dir(from))
+        done = carry_over.copy_directory(config_dir_of(from), config_dir_of(to), false);
     if (!done) return fail(done.error());
 
     const std::string auto_conf = "/postgresql.auto.conf";

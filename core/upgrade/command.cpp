@@ -4,8 +4,10 @@
 
 #include "agent/pooler/pause.hpp"
 #include "commands/planned/follow.hpp"
+#include "failover/sync_names.hpp"
 #include "os/effective_user.hpp"
 #include "output/units.hpp"
+#include "upgrade/method.hpp"
 #include "upgrade/order_client.hpp"
 #include "upgrade/steps.hpp"
 
@@ -19,32 +21,36 @@ milliseconds time_to_copy(std::uint64_t bytes, std::uint64_t bytes_per_second) {
     return milliseconds{static_cast<std::int64_t>(bytes / std::max<std::uint64_t>(bytes_per_second / 1000, 1))};
 }
 
-// pg_upgrade takes about twice as long for the schema as its check. Clones share a network of 1 Gbit/s.
+// The standbys begin when the primary is back, and work at the same time.
 void estimate_downtime(UpgradeCheck& check, const Survey& survey, const Policy& policy) {
-    constexpr std::uint64_t network_bytes_per_second = 110'000'000;
     constexpr milliseconds stop_and_start = 2s;
     std::uint64_t bytes = 0;
     for (const auto& [location, size] : survey.bytes) bytes += size;
 
-    milliseconds elapsed{0};
-    const int awaited = policy.sync_strict ? policy.synchronous_standbys() : 0;
-    for (int place = 0; auto& node : check.nodes) {
-        const auto speed = node.is_primary ? node.write_bytes_per_second
-                                           : std::min(node.write_bytes_per_second, network_bytes_per_second);
-        elapsed += stop_and_start + 2 * milliseconds{node.schema_check_ms} + time_to_copy(bytes, speed);
-        node.downtime_ms = elapsed.count();
-        if (place++ <= awaited) check.without_writes = elapsed;
+    std::vector<milliseconds> synchronous;
+    for (auto& node : check.nodes) {
+        auto downtime =
+            stop_and_start + milliseconds{node.is_primary ? node.schema_check_ms : check.nodes.front().downtime_ms};
+        if (node.method == FileTransfer::copy) downtime += time_to_copy(bytes, node.write_bytes_per_second);
+        node.downtime_ms = downtime.count();
+        check.without_failover = std::max(check.without_failover, downtime + stop_and_start);
+        if (failover::may_be_waited_for(NodeName::make(node.node).value(), check.primary, policy) && !node.is_primary)
+            synchronous.push_back(downtime);
     }
-    check.without_failover = elapsed + stop_and_start;
+
+    std::ranges::sort(synchronous);
+    const auto awaited = std::min<std::size_t>(
+        policy.sync_strict ? static_cast<std::size_t>(policy.synchronous_standbys()) : 0, synchronous.size());
+    check.without_writes = awaited > 0 ? synchronous[awaited - 1] : milliseconds{check.nodes.front().downtime_ms};
 
     if (policy.sync_mode == SyncMode::off)
         check.durability = "follow your synchronous_standby_names, which is carried over";
     else if (policy.sync_strict)
         check.durability =
-            "wait for a cloned standby, so none can be lost; with sync.strict = false they would resume after " +
+            "wait for an upgraded standby, so none can be lost; with sync.strict = false they would resume after " +
             output::duration(milliseconds{check.nodes.front().downtime_ms});
     else
-        check.durability = "are on the primary alone until a standby is cloned, as whenever the standbys are down";
+        check.durability = "are on the primary alone until a standby is upgraded, as whenever the standbys are down";
 }
 
 class UpgradeCommand {
@@ -76,19 +82,21 @@ class UpgradeCommand {
             report(commands::step_of("check", what, checked.problems.empty() ? StepState::done : StepState::failed, "",
                                      to_ms(cluster_.clock().now() - began)));
         }
+        result.keeper = choose_methods(result.nodes, config().policy, options_.may_link);
         estimate_downtime(result, survey->get<Survey>(), config().policy);
         return result;
     }
 
-    Result<PlannedOperation> upgrade(const Target& target) {
+    Result<PlannedOperation> upgrade(Target target) {
         const auto checked = check(target);
         if (!checked) return fail(checked.error());
         if (const auto problem = checked->first_problem()) return fail(*problem);
 
         auto operation = commands::new_operation(OperationKind::upgrade, fmt::format("upgrade to {}", target.version));
         operation.steps = upgrade_steps(primary_, checked->old_version, target.version);
-        return carry_out(operation, target,
-                         check_text(*checked, {}) + "The old copy stays on each node until `pgcm upgrade --finish`.");
+        target.keeper = checked->keeper;
+        for (const auto& node : checked->nodes) target.methods[node.node] = node.method;
+        return carry_out(operation, target, check_text(*checked, {}));
     }
 
     Result<PlannedOperation> roll_back() {
@@ -104,6 +112,8 @@ class UpgradeCommand {
                             "a rollback works until `pgcm upgrade --finish`; remove a node that has joined since");
         }
 
+        if (auto kept = check_keeper(*states); !kept) return fail(kept.error());
+
         const auto& state = states->at(primary_);
         const int old_version = state.at("old_version");
         const auto writes = agents_.send(primary_, Order::writes);
@@ -114,7 +124,7 @@ class UpgradeCommand {
         const auto known = writes->get<std::string>();
         return carry_out(operation, {},
                          loss_text(parse_time(state.at("stopped_at").get<std::string>())) +
-                             (known.empty() ? "" : " They include at least " + known + "."));
+                             (known.empty() ? "" : " They include at least " + known + ".") + restore_text(*states));
     }
 
     Result<PlannedOperation> finish() {
@@ -173,6 +183,31 @@ class UpgradeCommand {
     static std::string loss_text(const std::optional<WallTime>& since) {
         return fmt::format("ALL WRITES SINCE {} WILL BE LOST, including changes of the schema, roles and settings.",
                            since ? output::time(*since) : "THE UPGRADE");
+    }
+
+    static bool is_spent(const States::value_type& state) { return state.second.value("old_copy_spent", false); }
+
+    Result<void> check_keeper(const States& states) const {
+        const auto& of_primary = *states.find(primary_);
+        const auto keeper = NodeName::make(of_primary.second.value("keeper", "")).value_or(NodeName{});
+        if (!is_spent(of_primary) || states.contains(keeper)) return {};
+        return fail(
+            ErrorCode::refused,
+            fmt::format("cannot roll back: {} had the old version's data, and is no longer a node", keeper.str()),
+            "pgcm upgrade --finish");
+    }
+
+    std::string restore_text(const States& states) const {
+        std::string names;
+        for (const auto& state : states)
+            if (is_spent(state)) names += (names.empty() ? "" : ", ") + state.first.str();
+        if (names.empty()) return "";
+
+        auto text = fmt::format("\nThe old data of {} was linked, and is cloned again.", names);
+        if (is_spent(*states.find(primary_)))
+            text += fmt::format(" Writes stop until the primary has its clone; a switchover to {} first avoids that.",
+                                states.at(primary_).value("keeper", ""));
+        return text;
     }
 
     Result<void> check_cluster(bool stops_primary) {
@@ -286,9 +321,8 @@ class UpgradeCommand {
 
 }  // namespace
 
-Result<UpgradeCheck> check_upgrade(const config::Config& config, const Target& target,
-                                   const commands::Progress& progress) {
-    return UpgradeCommand{config, {.progress = progress}}.check(target);
+Result<UpgradeCheck> check_upgrade(const config::Config& config, const Target& target, const CommandOptions& options) {
+    return UpgradeCommand{config, options}.check(target);
 }
 
 Result<PlannedOperation> run_upgrade(const config::Config& config, const Target& target,

@@ -12,6 +12,7 @@ struct UpgradeCheck {
     std::vector<NodeCheck> nodes;                         // the primary first
     milliseconds without_writes{0}, without_failover{0};  // expected
     std::string durability;
+    NodeName keeper{};  // see Target
 
     std::optional<Error> first_problem() const;
 };
@@ -23,11 +24,11 @@ struct CommandOptions {
     bool dry_run = false;
     commands::Progress progress{};  // may be empty
     commands::Agree agree{};        // is told the plan also in a dry run
+    bool may_link = true;
 };
 
 // Changes nothing. Error: the nodes could not be checked.
-Result<UpgradeCheck> check_upgrade(const config::Config& config, const Target& target,
-                                   const commands::Progress& progress);
+Result<UpgradeCheck> check_upgrade(const config::Config& config, const Target& target, const CommandOptions& options);
 
 Result<PlannedOperation> run_upgrade(const config::Config& config, const Target& target, const CommandOptions& options);
 // The plan says which writes are lost. During an upgrade it works on the coordinator's host only.

@@ -7,11 +7,15 @@
 #include "commands/planned/store.hpp"
 #include "failover/promises.hpp"
 #include "output/units.hpp"
+#include "postgres/protocol.hpp"
 #include "upgrade/background_pause.hpp"
 #include "upgrade/carry_over.hpp"
+#include "upgrade/layout.hpp"
 #include "upgrade/order_client.hpp"
 #include "upgrade/primary.hpp"
 #include "upgrade/programs.hpp"
+#include "upgrade/seed.hpp"
+#include "upgrade/statistics.hpp"
 #include "upgrade/steps.hpp"
 
 namespace pgcm::upgrade {
@@ -30,7 +34,7 @@ class Coordinator {
           record_(host.record()),
           operation_(record_.operation),
           local_(*host.config().local),
-          cluster_(host.config(), agent::worker_session),
+          cluster_(host.config(), postgres::worker_session),
           primary_(host, cluster_) {}
 
     Result<void> run() {
@@ -60,7 +64,6 @@ class Coordinator {
     bool is_holding() const { return record_.is_committed && !record_.is_released; }
     bool goes_forward() const { return operation_.kind == OperationKind::upgrade && !record_.goes_back; }
     const Copy& target() const { return goes_forward() ? record_.new_copy : record_.old_copy; }
-    std::string work_dir() const { return config().state_dir + "/pg_upgrade"; }
 
     bool is_rollback_requested() const {
         return goes_forward() && !record_.is_released && read_request(config().state_dir) == LocalRequest::rollback;
@@ -143,7 +146,7 @@ class Coordinator {
             case Kind::serve: return serve();
             case Kind::standbys: return wait_for_standbys();
             case Kind::release: return plain(release());
-            case Kind::analyze: return plain(analyze_all(record_.new_copy, Statistics::full));
+            case Kind::analyze: return analyze_fully(record_.new_copy);
             case Kind::remove_copy: return remove_copy(step.node);
             default: return fail(fmt::format("the step {} does not belong to an upgrade", name_of(step.kind)));
         }
@@ -183,7 +186,8 @@ class Coordinator {
             if (node.name != local_ && !has_session(*cluster_.view().local_node(), held_session(node.name)))
                 nodes.push_back(node.name);
 
-        const Target wanted{record_.new_copy.version, record_.bin_dir, record_.settings};
+        const Target wanted{record_.new_copy.version, record_.bin_dir, record_.settings, record_.methods,
+                            record_.keeper};
         auto header = operation_;
         header.steps.clear();
         OrderClient agents{cluster_};
@@ -232,13 +236,28 @@ class Coordinator {
     Result<void> upgrade_data() {
         // An interrupted pg_upgrade leaves a half-filled directory, and perhaps a server of either version.
         if (is_repeated_) {
-            const auto fresh = primary_.shut_down_cleanly().and_then([this] { return create_new_copy(); });
-            if (!fresh) return fail(fresh.error());
+            if (const auto fresh = create_new_copy(); !fresh) return fail(fresh.error());
+            if (auto stopped = primary_.shut_down_cleanly(); !stopped) return stopped;
         }
-        auto done = run_pg_upgrade(record_.old_copy, record_.new_copy, record_.superuser, work_dir());
+        const auto& old_copy = record_.old_copy;
+        const auto& new_copy = record_.new_copy;
+        // pg_upgrade starts the old copy, and so writes checkpoints that no standby has.
+        const auto control = server::read_control_data(old_copy.paths.bin_dir, old_copy.paths.data_dir);
+        if (!control) return fail(control.error());
+
+        auto done =
+            run_pg_upgrade(old_copy, new_copy, record_.superuser, work_dir_of(config()), record_.method_of(local_));
         // Its servers accept no clients.
-        if (!done) (void)host_.stop(record_.old_copy, server::StopMode::clean);
-        return done;
+        if (!done) (void)host_.stop(old_copy, server::StopMode::clean);
+        if (!done) (void)host_.stop(new_copy, server::StopMode::immediate);
+        if (!done) return done;
+
+        // This undoes allow_binary_upgrade().
+        if (const auto carried = carry_over_configuration(old_copy, new_copy, record_.settings); !carried)
+            return fail(carried.error());
+        if (can_be_seeded(new_copy.version) && config().nodes.size() > 1)
+            done = write_seed(old_copy, new_copy, control->checkpoint.value_or(Lsn{}));
+        return done.and_then([&] { return sync_data_directory(new_copy); });
     }
 
     // Returns false after the timeout.
@@ -255,7 +274,7 @@ class Coordinator {
     Detail serve() {
         if (is_holding())
             if (auto serving = primary_.keep_serving(); !serving) return fail(serving.error());
-        if (goes_forward()) (void)analyze_all(record_.new_copy, Statistics::rough);
+        if (goes_forward()) (void)analyze_roughly(record_.new_copy);
 
         const auto commits = serve_until(standbys_timeout, [this](const View&) { return primary_.can_commit(); });
         if (!commits) return fail(commits.error());
@@ -336,6 +355,7 @@ class Coordinator {
             if (!done) return done;
         }
         if (auto released = host_.release_agent(); !released) return released;
+        if (operation_.kind == OperationKind::upgrade) (void)remove_seed(record_.new_copy);
 
         cluster_.wait_until(hold_timeout, [](const View& view) {
             return std::ranges::all_of(view.servers(), [&](const Observation* node) {

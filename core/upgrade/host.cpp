@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <filesystem>
 #include <thread>
 
 #include "agent/local_node.hpp"
 #include "agent/state_store.hpp"
 #include "agent/workers.hpp"
 #include "bootstrap/blocking.hpp"
+#include "commands/blocking_cluster.hpp"
 #include "os/clock.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/used_places.hpp"
@@ -16,6 +18,8 @@
 
 namespace pgcm::upgrade {
 namespace {
+
+namespace asio = boost::asio;
 
 // Runs an operation of the agent's on the server of that configuration.
 template <class Operation>
@@ -38,6 +42,48 @@ Paths tablespace_directories(const std::string& data_dir, int version) {
         for (const auto& name : names_in(link).value_or(Paths{}))
             if (server::is_tablespace_of_version(name, version)) found.push_back(resolved_path(link) + "/" + name);
     return found;
+}
+
+// The name that pg_upgrade --link gives to the control file.
+std::string disabled_control_file(const Copy& copy) {
+    return fmt::format("{}/{}.old", copy.paths.data_dir, control_file);
+}
+
+// Empty if pg_wal is not a symbolic link that leaves the data directory.
+std::string outside_wal_of(const Copy& copy) {
+    const auto wal = resolved_path(copy.paths.data_dir + "/pg_wal");
+    return is_within(wal, resolved_path(copy.paths.data_dir)) ? copy.wal_dir : wal;
+}
+
+// A mount point stays, and so does a directory that only root may remove.
+Result<Paths> remove_or_empty(const std::string& directory, const Paths& in_use) {
+    if (!exists(directory).value_or(true)) return Paths{};
+    const bool must_stay = is_mount_point(directory) || refusal(parent_of(directory), to_write);
+    return must_stay ? empty_directory(directory, in_use) : remove_unused(directory, in_use);
+}
+
+Result<std::uint64_t> bytes_in(const std::string& directory) try {
+    std::uint64_t bytes = 0;
+    for (const auto& entry : std::filesystem::recursive_directory_iterator{directory})
+        if (entry.is_regular_file()) bytes += entry.file_size();
+    return bytes;
+} catch (const std::filesystem::filesystem_error& error) {
+    return fail(error.what());
+}
+
+asio::awaitable<Result<OperationReport>> clone_from(const config::Config& config, NodeName source, bool is_standby) {
+    const SystemClock clock;
+    postgres::Resolver resolver;
+    agent::LocalNode node{config, clock, false, {}};
+    auto site = node.site(resolver);
+    server::RejoinRequest request{source,
+                                  config.reach(*config.find(source)),
+                                  is_standby ? "" : node.own_slot(),
+                                  server::Method::basebackup,
+                                  {},
+                                  "rollback of an upgrade"};
+    request.accepts_standby = is_standby;
+    co_return co_await server::rejoin(site, std::move(request));
 }
 
 }  // namespace
@@ -78,9 +124,67 @@ Result<void> UpgradeHost::stop(const Copy& copy, server::StopMode mode) const {
 
 Result<void> UpgradeHost::start(bool as_is) const {
     if (is_running(current())) return {};
+    if (&current() == &record_.old_copy && record_.is_old_copy_spent)
+        return fail(ErrorCode::refused, "the old copy shares its files with the new one, and must not start");
+    if (auto enabled = enable_old_copy(); !enabled) return enabled;
+
     const auto pid =
         on_server(config_, [&](server::LocalServer& server) { return server.start(as_is, config_.command_timeout); });
     return pid.map([](int) {});
+}
+
+Result<void> UpgradeHost::spend_old_copy() {
+    record_.is_old_copy_spent = true;
+    if (auto saved = save(); !saved) return saved;
+
+    const auto control = fmt::format("{}/{}", record_.old_copy.paths.data_dir, control_file);
+    if (!exists(control).value_or(true)) return {};
+    return rename_durably(control, disabled_control_file(record_.old_copy));
+}
+
+Result<void> UpgradeHost::enable_old_copy() const {
+    const auto disabled = disabled_control_file(record_.old_copy);
+    const auto control = fmt::format("{}/{}", record_.old_copy.paths.data_dir, control_file);
+    const bool is_needed = &current() == &record_.old_copy && !record_.is_old_copy_spent;
+    if (!is_needed || exists(control).value_or(true) || !exists(disabled).value_or(false)) return {};
+    return rename_durably(disabled, control);
+}
+
+// Keeps the configuration, and the link of pg_wal, for the clone.
+Result<void> UpgradeHost::empty_old_copy() const {
+    const auto& data_dir = record_.old_copy.paths.data_dir;
+    const auto& other = record_.new_copy.paths;
+    auto in_use =
+        server::places_in_use({other.data_dir, other.bin_dir, other.config_file, config_.state_dir + "/server"});
+    std::ranges::copy(server::foreign_directories_in_wal(data_dir + "/pg_wal"), std::back_inserter(in_use));
+
+    auto trees = tablespace_directories(data_dir, record_.old_copy.version);
+    for (const auto& name : names_in(data_dir).value_or(Paths{}))
+        if (server::is_postgres_directory(name)) trees.push_back(fmt::format("{}/{}", data_dir, name));
+    for (const auto& tree : trees)
+        if (const auto kept = is_link(tree) ? empty_directory(tree, in_use) : remove_or_empty(tree, in_use); !kept)
+            return fail(kept.error());
+    return remove_file(data_dir + "/PG_VERSION");
+}
+
+Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_standby) {
+    if (config_.find(source) == nullptr)
+        return fail(source.str() + " has the old version's data, and is no longer a node");
+    auto done = select(record_.old_copy);
+    if (done) done = stop(record_.old_copy, server::StopMode::immediate);
+    if (done) done = forget_rejoin();
+    if (done) done = empty_old_copy();
+    if (!done) return done;
+
+    // The operator has given up its writes, and the keeper has a new copy of its own.
+    const auto size = bytes_in(record_.new_copy.paths.data_dir).value_or(0);
+    if (free_bytes_at(record_.old_copy.paths.data_dir) < size + size / 10)
+        if (done = remove(record_.new_copy); !done) return done;
+
+    if (const auto cloned = bootstrap::block_on(clone_from(config_, source, is_standby)); !cloned)
+        return fail(cloned.error());
+    record_.is_old_copy_spent = false;
+    return save();
 }
 
 Result<void> UpgradeHost::select(const Copy& copy) {
@@ -133,6 +237,11 @@ Result<Paths> UpgradeHost::remove_files_of(const Copy& copy) const {
 
     auto trees = tablespace_directories(data_dir, copy.version);
     std::ranges::copy(tablespace_directories(record_.old_copy.paths.data_dir, copy.version), std::back_inserter(trees));
+    if (const auto wal = outside_wal_of(copy); !wal.empty()) {
+        std::ranges::copy(server::foreign_directories_in_wal(wal), std::back_inserter(in_use));
+        trees.push_back(wal);
+    }
+    if (!copy.wal_dir.empty()) trees.push_back(copy.wal_dir);  // a clone has its WAL in a folder of that
     trees.push_back(data_dir);
     // Any other directory of the old version may hold files that are not PostgreSQL's.
     const bool is_ours = &copy == &record_.new_copy || !debian_name_of(copy).empty();
@@ -140,12 +249,15 @@ Result<Paths> UpgradeHost::remove_files_of(const Copy& copy) const {
 
     Paths all_kept;
     for (const auto& tree : trees) {
-        const bool is_volume = tree == data_dir && is_mount_point(tree);
-        auto kept = is_volume ? empty_directory(tree, in_use) : remove_unused(tree, in_use);
+        auto kept = remove_or_empty(tree, in_use);
         if (!kept) return kept;
         std::ranges::copy_if(*kept, std::back_inserter(all_kept),
                              [](const std::string& path) { return base_name(path) != "lost+found"; });
     }
+    // Only root may be able to remove the link, which does no harm.
+    if (const auto link = without_trailing_slash(copy.paths.data_dir);
+        is_link(link) && !exists(data_dir).value_or(true))
+        (void)remove_unused(link, in_use);
     return all_kept;
 }
 
@@ -171,11 +283,27 @@ Result<void> UpgradeHost::end_operation() {
     auto done = release_agent();
     const bool is_unchanged = &current() == &record_.old_copy && !record_.has_new_data;
     record_.has_ended = true;
-    const bool is_over = is_unchanged || has_one_copy() || !exists(unused().paths.data_dir).value_or(true);
+    // The directory of a removed copy stays if it is a mount point, or has other files.
+    const bool is_finished = record_.operation.kind == OperationKind::finish_upgrade && !record_.operation.error;
+    const bool is_over =
+        is_unchanged || is_finished || has_one_copy() || !exists(unused().paths.data_dir).value_or(true);
     if (done && is_unchanged) done = remove(record_.new_copy);
     if (done) done = write_request(config_.state_dir, std::nullopt);
     if (done) done = is_over ? remove_record(config_.state_dir) : save();
     return done.and_then([this] { return remove_file(agent::UpgradeMarkers{config_.state_dir}.running); });
+}
+
+// The keeper may have been elected since it left the upgrade.
+Result<void> UpgradeHost::restore_from_keeper() {
+    commands::BlockingCluster cluster{config_};
+    const auto runs_old_version = [&](const View& view) {
+        const auto* keeper = view.find(record_.keeper);
+        return keeper != nullptr && keeper->server_version.value_or(0) / 10000 == record_.old_copy.version;
+    };
+    if (!cluster.wait_until(5s, runs_old_version))
+        return fail(fmt::format("only {} has the old version's data, and does not run it", record_.keeper.str()),
+                    "on its host: pgcm upgrade --rollback --abandon");
+    return restore_old_copy(record_.keeper, cluster.view().find(record_.keeper)->role == Role::standby);
 }
 
 Result<void> UpgradeHost::abandon(LocalRequest request) {
@@ -184,6 +312,7 @@ Result<void> UpgradeHost::abandon(LocalRequest request) {
     auto done = hold_agent();
     if (done && (request == LocalRequest::abandon_to_old || !is_complete)) done = select(record_.old_copy);
     if (done) done = stop(unused(), server::StopMode::immediate);
+    if (done && &current() == &record_.old_copy && record_.is_old_copy_spent) done = restore_from_keeper();
     if (done) done = start(is_standby(current()));
     return done.and_then([this] { return end_operation(); });
 }

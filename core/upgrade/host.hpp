@@ -9,8 +9,6 @@ namespace pgcm::upgrade {
 
 // The application_name by which a node shows on the coordinator's server that its agent is held.
 std::string held_session(const NodeName& node);
-// That by which the coordinator shows that the other nodes may follow its server.
-inline constexpr std::string_view serving_session = "pgcm-upgrade-serving";
 
 class UpgradeHost {
   public:
@@ -28,6 +26,14 @@ class UpgradeHost {
     Result<void> stop(const Copy& copy, server::StopMode mode) const;
     // Of current(). With `as_is` false, as a standby without an upstream.
     Result<void> start(bool as_is) const;
+    // Before the first start of a new copy that is linked. From then on the old one must not start.
+    Result<void> spend_old_copy();
+    // Undoes what pg_upgrade --link does to keep the old copy from starting, unless that is spent.
+    Result<void> enable_old_copy() const;
+    // Replaces a spent copy by a clone of that node's, which runs the old version, and starts it as a standby.
+    Result<void> restore_old_copy(const NodeName& source, bool is_standby);
+    // Error: also, the keeper has not started its old copy within a few seconds.
+    Result<void> restore_from_keeper();
     // Stops the other copy. The agent's state belongs to that copy, and is deleted.
     Result<void> select(const Copy& copy);
     // Keeps what a server uses, and mounted file systems. Error: refused, for current().
@@ -49,6 +55,7 @@ class UpgradeHost {
     config::Config config_of(const Copy& copy) const;
     // Returns what it had to keep.
     Result<Paths> remove_files_of(const Copy& copy) const;
+    Result<void> empty_old_copy() const;
     bool has_one_copy() const { return record_.old_copy.paths.data_dir == record_.new_copy.paths.data_dir; }
 
     config::Config config_;

@@ -1,26 +1,22 @@
 #include "upgrade/node_check.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
-#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "bootstrap/sql.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
 #include "server/data_directory/used_places.hpp"
-#include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
+#include "upgrade/method.hpp"
 #include "upgrade/programs.hpp"
+#include "upgrade/rehearsal.hpp"
+#include "upgrade/replication_check.hpp"
+#include "upgrade/seed.hpp"
 
 namespace pgcm::upgrade {
 namespace {
-
-std::string existing_parent(std::string path) {
-    while (!exists(path).value_or(true)) path = parent_of(path);
-    return path;
-}
 
 class NodeChecker {
   public:
@@ -30,13 +26,20 @@ class NodeChecker {
     NodeCheck run() {
         check_.extensions = survey_.extensions;
         if (!note(check_agent()) || !note(find_copies())) return check_;
-        note(check_directories());
-        note(check_tablespaces());
-        note(check_space());
-        note(check_running_server());
 
-        const auto scratch = without_trailing_slash(old_.paths.data_dir) + ".pgcm-check";
-        note(remove_tree(scratch).and_then([&] { return try_new_version(scratch); }));
+        // On the file system of the new copy, which may be mounted on that very directory.
+        const auto scratch =
+            fmt::format("{}/pgcm-check-{}", existing_parent(new_.paths.data_dir), base_name(new_.paths.data_dir));
+        note(remove_tree(scratch));
+        const bool has_place = note(check_directories());
+        note(check_tablespaces());
+        const bool can_log_in = note(check_running_server());
+        if (has_place && note(make_directory(scratch))) {
+            check_.method = can_reuse_files() ? best_method(old_, scratch) : FileTransfer::copy;
+            check_space();
+            note(measure_disk(scratch + "/sample"));
+            if (can_log_in) note(rehearse({old_, new_, target_, survey_, scratch, work_dir_of(config_)}, check_));
+        }
         note(remove_tree(scratch));
         return check_;
     }
@@ -72,26 +75,18 @@ class NodeChecker {
             });
     }
 
+    bool can_reuse_files() const { return check_.is_primary || can_be_seeded(new_.version); }
+
     Result<void> check_directories() {
-        for (const auto& directory : {new_.paths.data_dir, config_dir_of(new_)}) {
-            const auto name = debian_name_of(new_);
-            if (!names_in(directory).value_or(std::vector<std::string>{}).empty())
-                return fail(ErrorCode::refused, directory + " is not empty",
-                            name.empty()
-                                ? "move it away"
-                                : fmt::format("if the package has just created it: sudo pg_dropcluster --stop {} {}",
-                                              new_.version, name));
-            if (const auto parent = existing_parent(parent_of(directory)); refusal(parent, to_write))
-                return fail(ErrorCode::refused, fmt::format("the agent cannot create {} in {}", directory, parent),
-                            "let the server's user write there");
-        }
-        if (is_link(old_.paths.data_dir + "/pg_wal"))
+        if (auto empty = check_is_empty(new_); !empty) return empty;
+        for (const auto& directory : directories_of(new_))
+            if (const auto parent = existing_parent(directory); refusal(parent, to_write))
+                return fail(ErrorCode::refused, fmt::format("the agent cannot write to {}", parent),
+                            fmt::format("sudo install -d -m 700 -o {} {}", user_name(), shell_quoted(directory)));
+
+        if (const auto wal = old_.paths.data_dir + "/pg_wal"; !is_link(wal) && is_mount_point(wal))
             check_.warnings.emplace_back(
-                "pg_wal is a symbolic link, but the new copy keeps its WAL in its data directory");
-        if (is_mount_point(old_.paths.data_dir) && !is_mount_point(new_.paths.data_dir))
-            check_.warnings.push_back(
-                fmt::format("{} is a mount point, but the new copy in {} is on another file system",
-                            old_.paths.data_dir, new_.paths.data_dir));
+                "pg_wal is a mount point, but the new copy keeps its WAL in its data directory");
         return {};
     }
 
@@ -120,32 +115,51 @@ class NodeChecker {
         return {};
     }
 
-    Result<void> check_space() {
+    // Tablespaces may share a file system with each other, and with the data directory.
+    Result<std::uint64_t> needed_space(bool copies) const {
         constexpr std::uint64_t for_wal = 256ULL << 20U;
-        for (const auto& [location, bytes] : survey_.bytes) {
-            const auto path = existing_parent(location.empty() ? new_.paths.data_dir : location);
-            std::error_code unknown;
-            const std::uint64_t free = std::filesystem::space(path, unknown).available;
-            const auto needed = bytes + bytes / 10 + (location.empty() ? for_wal : 0);
-            if (location.empty()) std::tie(check_.free_bytes, check_.needed_bytes) = std::pair{free, needed};
-            if (free < needed)
+        const auto& data_dir = new_.paths.data_dir;
+        std::vector<std::pair<std::string, std::uint64_t>> parts{
+            {new_.wal_dir.empty() ? data_dir : new_.wal_dir, for_wal}};
+        // Once in the new copy, and once in the seed or the rehearsal.
+        if (!copies) parts.emplace_back(data_dir, 2 * survey_.catalog_bytes);
+        for (const auto& [location, bytes] : survey_.bytes)
+            if (copies) parts.emplace_back(location.empty() ? data_dir : location, bytes + bytes / 10);
+
+        std::map<std::uint64_t, std::uint64_t> needed;
+        for (const auto& [place, bytes] : parts) needed[file_system_of(place)] += bytes;
+        for (const auto& [place, bytes] : parts)
+            if (const auto free = free_bytes_at(place), sum = needed[file_system_of(place)]; free < sum)
                 return fail(ErrorCode::refused,
-                            fmt::format("not enough space in {}: {} are free, and the new copy needs {}", path,
-                                        output::size(free), output::size(needed)),
+                            fmt::format("not enough space in {}: {} are free, and the new copy needs {}",
+                                        existing_parent(place), output::size(free), output::size(sum)),
                             "free disk space; the old copy stays until `pgcm upgrade --finish`");
-        }
-        return {};
+        return needed[file_system_of(data_dir)];
+    }
+
+    void check_space() {
+        check_.free_bytes = free_bytes_at(new_.paths.data_dir);
+        const auto for_copy = needed_space(true);
+        check_.copy_bytes = for_copy.value_or(0);
+        if (!for_copy) check_.copy_problem = for_copy.error();
+
+        const auto needed = check_.method == FileTransfer::copy ? for_copy : needed_space(false);
+        check_.needed_bytes = needed.value_or(0);
+        note(needed.map([](std::uint64_t) {}));
     }
 
     Result<void> check_running_server() {
         const auto server = running_server(old_);
         if (!server) return fail(server.error());
-        const auto slots = bootstrap::query_as_superuser(
-            *server, "SELECT slot_name, slot_type FROM pg_replication_slots WHERE NOT temporary ORDER BY 1");
-        if (!slots) return fail(slots.error());
-        for (const auto& row : slots->rows) check_slot(row.at(0).value_or(""), row.at(1) == "logical");
+        note(check_replication(config_, *server, old_.version, check_));
+        note(check_archive(*server));
+        if (!check_.is_primary) return {};
+        note(check_binary_upgrade(old_));
+        return check_bootstrap_login(*server, survey_.superuser);
+    }
 
-        const auto commands = bootstrap::query_as_superuser(*server, R"(
+    Result<void> check_archive(const bootstrap::HostServer& server) const {
+        const auto commands = bootstrap::query_as_superuser(server, R"(
 SELECT name FROM pg_settings WHERE setting NOT IN ('', '(disabled)') AND (name = 'restore_command'
     OR name IN ('archive_command', 'archive_library') AND current_setting('archive_mode') <> 'off'))");
         if (!commands) return fail(commands.error());
@@ -158,47 +172,6 @@ SELECT name FROM pg_settings WHERE setting NOT IN ('', '(disabled)') AND (name =
                     fmt::format("give its command with --set {}='...', and take a base backup afterwards", name));
         }
         return {};
-    }
-
-    void check_slot(const std::string& name, bool is_logical) {
-        const auto owns = [&](const config::Node& node) { return slot_name(config_.server.slot, node.name) == name; };
-        if (!is_logical && std::ranges::any_of(config_.nodes, owns)) return;
-
-        const bool is_migrated = is_logical && old_.version >= 17;
-        check_.slots.push_back(name + (is_migrated ? " (kept)" : " (lost)"));
-        if (is_logical && !is_migrated && check_.is_primary)
-            note(fail(ErrorCode::refused,
-                      fmt::format("the logical slot {} would be lost: pg_upgrade keeps slots from version 17 on", name),
-                      "let its consumer catch up and drop it; create it again after the upgrade"));
-    }
-
-    Result<void> try_new_version(const std::string& scratch) {
-        Copy trial{new_.version, {scratch + "/data", new_.paths.bin_dir, ""}};
-        if (const auto& file = new_.paths.config_file; !file.empty())
-            trial.paths.config_file = scratch + (has_own_config_dir(new_) ? "/etc/" : "/data/") + base_name(file);
-
-        auto done = make_directory(scratch).and_then([&] { return measure_disk(scratch + "/sample"); });
-        if (done) done = run_initdb(trial, survey_);
-        if (!done) return done;
-        const auto dropped = carry_over_configuration(old_, trial, target_.settings);
-        if (!dropped) return fail(dropped.error());
-        check_.dropped_settings = *dropped;
-
-        const auto available = available_extensions(trial);
-        if (!available) return fail(available.error());
-        for (const auto& name : survey_.extensions)
-            if (std::ranges::count(*available, name) == 0) check_.missing_extensions.push_back(name);
-        if (!check_.missing_extensions.empty())
-            return fail(ErrorCode::refused,
-                        fmt::format("PostgreSQL {} lacks the extensions {}", new_.version,
-                                    fmt::join(check_.missing_extensions, ", ")),
-                        "install them for the new version, or drop them");
-        if (!check_.is_primary) return {};
-
-        const auto began = clock_.now();
-        done = check_pg_upgrade(old_, trial, survey_.superuser, config_.state_dir + "/pg_upgrade");
-        check_.schema_check_ms = to_ms(clock_.now() - began).count();
-        return done;
     }
 
     Result<void> measure_disk(const std::string& path) {
@@ -217,6 +190,14 @@ SELECT name FROM pg_settings WHERE setting NOT IN ('', '(disabled)') AND (name =
     Copy old_, new_;
     SystemClock clock_;
 };
+
+nlohmann::json problem_json(const Error& problem) {
+    return {{"what", problem.what}, {"hint", problem.hint}};
+}
+
+Error read_problem(const nlohmann::json& problem) {
+    return {ErrorCode::refused, problem.at("what"), problem.at("hint")};
+}
 
 // Names each field once, for writing and reading.
 template <class Check, class Visit>
@@ -242,14 +223,21 @@ void for_each_field(Check& check, Visit visit) {
 void to_json(nlohmann::json& document, const NodeCheck& check) {
     document = {{"problems", nlohmann::json::array()}};
     for_each_field(check, [&](const char* key, const auto& value) { document[key] = value; });
-    for (const auto& problem : check.problems)
-        document["problems"].push_back({{"what", problem.what}, {"hint", problem.hint}});
+    for (const auto& problem : check.problems) document["problems"].push_back(problem_json(problem));
+    document["method"] = name_of(check.method);
+    document["copy_bytes"] = check.copy_bytes;
+    if (check.copy_problem) document["copy_problem"] = problem_json(*check.copy_problem);
 }
 
 void from_json(const nlohmann::json& document, NodeCheck& check) {
     for_each_field(check, [&](const char* key, auto& value) { document.at(key).get_to(value); });
-    for (const auto& problem : document.at("problems"))
-        check.problems.push_back({ErrorCode::refused, problem.at("what"), problem.at("hint")});
+    for (const auto& problem : document.at("problems")) check.problems.push_back(read_problem(problem));
+
+    check.knows_methods = document.contains("method");
+    if (!check.knows_methods) return;
+    check.method = from_name<FileTransfer>(document.at("method").get<std::string>()).value();
+    document.at("copy_bytes").get_to(check.copy_bytes);
+    if (document.contains("copy_problem")) check.copy_problem = read_problem(document.at("copy_problem"));
 }
 
 NodeCheck check_node(const config::Config& config, const Target& target, const Survey& survey, bool is_primary) {

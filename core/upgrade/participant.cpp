@@ -1,7 +1,9 @@
 // A standby's part in an upgrade or its rollback (PROTOCOL.md, "Major upgrades").
 #include "commands/planned/store.hpp"
 #include "failover/sync_names.hpp"
-#include "upgrade/carry_over.hpp"
+#include "postgres/protocol.hpp"
+#include "upgrade/seed.hpp"
+#include "upgrade/standby_copy.hpp"
 #include "upgrade/workers.hpp"
 
 namespace pgcm::upgrade {
@@ -57,7 +59,8 @@ class Participant {
 
     // Null until the coordinator has completed the start of one.
     const Copy* served_copy() const {
-        if (!coordinator_has_agent() && !has_session(coordinator(), std::string{serving_session})) return nullptr;
+        if (!coordinator_has_agent() && !has_session(coordinator(), std::string{postgres::serving_session}))
+            return nullptr;
         const bool is_new = coordinator().server_version.value_or(0) / 10000 == record_.new_copy.version;
         return is_new ? &record_.new_copy : &record_.old_copy;
     }
@@ -68,24 +71,48 @@ class Participant {
         const bool is_about_to_stop = accepts_as(Role::primary, coordinator()) && planned &&
                                       planned->id == record_.operation.id &&
                                       (planned->step == name_of(hold) || planned->step == name_of(stop));
-        const bool is_complete = served_copy() == &host_.current() && (!is_on_new_copy() || record_.is_cloned);
-        return coordinator_has_agent() && is_complete && !is_about_to_stop;
+        return coordinator_has_agent() && served_copy() == &host_.current() && is_complete() && !is_about_to_stop;
+    }
+
+    bool is_complete() const { return is_on_new_copy() ? record_.is_cloned : !record_.is_old_copy_spent; }
+
+    bool is_asked_for_old_copy() const {
+        const auto& local = *cluster_.view().find(local_);
+        return local_ == record_.keeper && has_session(local, std::string{postgres::old_copy_session});
+    }
+
+    // What the restartpoint writes while pg_upgrade runs, the shutdown of this server need not.
+    void prepare_shutdown() {
+        const auto replayed = cluster_.view().find(local_)->replayed;
+        if (replayed && std::exchange(flushed_until_, replayed) != replayed) (void)cluster_.query(local_, "CHECKPOINT");
     }
 
     Result<void> follow_coordinator() {
         const auto* served = served_copy();
         if (served == &record_.new_copy && !record_.is_cloned) return is_turn_to_clone() ? clone() : Result<void>{};
+        if (served == &record_.old_copy && record_.is_old_copy_spent)
+            return host_.restore_old_copy(record_.coordinator, false);
         if (served != nullptr)
             if (auto selected = host_.select(*served); !selected) return selected;
-        if (is_on_new_copy() && !record_.is_cloned) return {};
+
+        // Without a running server, the keeper could not be asked for its old copy.
+        const bool has_no_copy = local_ == record_.keeper && !is_complete();
+        if (served == nullptr && (has_no_copy || is_asked_for_old_copy()))
+            return host_.select(record_.old_copy).and_then([this] { return host_.start(false); });
+        if (!is_complete()) return {};
+        if (!is_on_new_copy() && coordinator().reach != Reach::accepting) prepare_shutdown();
 
         // After a failover, the old copy points at a node that is no longer the primary, and whose WAL has diverged.
         const bool has_right_upstream = is_on_new_copy() || record_.coordinator == record_.upgraded_primary;
         return host_.start(host_.is_standby(host_.current()) && has_right_upstream);
     }
 
+    bool may_reuse_files() const { return can_be_seeded(record_.new_copy.version) && !is_on_new_copy(); }
+
     // Commits wait for the first synchronous standbys, so the others leave the primary's disk and network to those.
     bool is_turn_to_clone() {
+        if (may_reuse_files()) return true;
+
         const auto& policy = host_.config().policy;
         int earlier = 0;
         for (const auto& node : policy.nodes) {
@@ -110,23 +137,18 @@ class Participant {
         if (!is_on_new_copy()) {
             record_.has_new_data = true;
             if (!record_.stopped_at) record_.stopped_at = stop_time();
-            auto done = host_.save().and_then([this] { return host_.remove(record_.new_copy); });
-            if (!done) return done;
-            const auto carried = carry_over_configuration(record_.old_copy, record_.new_copy, record_.settings);
-            if (!carried) return fail(carried.error());
-            if (done = host_.select(record_.new_copy); !done) return done;
+            const auto created = host_.save().and_then([this] { return create_standby_copy(host_); });
+            if (!created) return fail(created.error());
+            if (auto selected = host_.select(record_.new_copy); !selected) return selected;
+            // The next call waits for its turn.
+            if (!*created) return {};
         }
 
         const auto& local = *cluster_.view().find(local_);
         const bool streams = local.server_version == coordinator().server_version && local.wal_receiver &&
                              local.wal_receiver->status == "streaming";
-        if (!streams) {
-            // Otherwise a rejoin refuses after a few attempts, and waits for an operator.
-            (void)host_.forget_rejoin();
-            const auto cloned =
-                commands::by_hand(host_.config(), {.kind = ActionKind::rejoin, .method = server::Method::basebackup});
-            if (!cloned) return fail(cloned.error());
-        }
+        if (!streams)
+            if (auto attached = attach_standby_copy(host_); !attached) return attached;
         record_.is_cloned = true;
         return host_.save();
     }
@@ -144,6 +166,7 @@ class Participant {
     NodeName local_;
     commands::BlockingCluster cluster_;
     std::optional<BootTime> other_clone_seen_at_;
+    std::optional<Lsn> flushed_until_;
 };
 
 }  // namespace

@@ -8,13 +8,14 @@
 #include "bootstrap/sql.hpp"
 #include "failover/membership/members.hpp"
 #include "model/sync_set.hpp"
+#include "postgres/protocol.hpp"
 #include "postgres/role_settings.hpp"
 #include "upgrade/survey.hpp"
 
 namespace pgcm::upgrade {
 
 HeldPrimary::HeldPrimary(UpgradeHost& host, commands::BlockingCluster& cluster)
-    : host_(host), cluster_(cluster), serving_(host.config(), serving_session) {}
+    : host_(host), cluster_(cluster), serving_(host.config(), postgres::serving_session) {}
 
 std::string HeldPrimary::unheld_nodes() const {
     std::string names;
@@ -49,7 +50,7 @@ Result<void> HeldPrimary::run_server(bool as_is) {
 Result<void> HeldPrimary::shut_down_cleanly() {
     const auto& copy = host_.current();
     const auto control_data = [&] { return server::read_control_data(copy.paths.bin_dir, copy.paths.data_dir); };
-    auto done = host_.stop(copy, server::StopMode::clean);
+    auto done = host_.stop(copy, server::StopMode::clean).and_then([this] { return host_.enable_old_copy(); });
     if (!done) return done;
 
     std::vector<std::string> behind;
@@ -111,8 +112,43 @@ Result<void> HeldPrimary::adapt_catalog(const Copy& copy) {
     return cluster_.query(local().node, sql).map([](const postgres::Table&) {});
 }
 
-Result<void> HeldPrimary::start(const Copy& copy) {
+// From its first connection on, the new copy may have commits that a return to the old one would lose.
+Result<void> HeldPrimary::start_new_copy() {
     auto& record = host_.record();
+    const auto& paths = record.new_copy.paths;
+    const auto before = server::read_control_data(paths.bin_dir, paths.data_dir);
+    if (!before) return fail(before.error());
+
+    record.has_new_data = true;
+    const bool links = record.method_of(*host_.config().local) == FileTransfer::link;
+    auto done = (links ? host_.spend_old_copy() : host_.save()).and_then([this] { return host_.start(true); });
+    if (done || host_.is_running(record.new_copy)) return done;
+
+    const auto after = server::read_control_data(paths.bin_dir, paths.data_dir);
+    const bool is_untouched = after && after->shut_down() && after->checkpoint == before->checkpoint;
+    if (is_untouched) record.has_new_data = record.is_old_copy_spent = false;
+    return done;
+}
+
+Result<void> HeldPrimary::restore_old_copy() {
+    const auto& record = host_.record();
+    auto done = check_nobody_left().and_then([&] { return host_.select(record.old_copy); });
+    if (!done) return done;
+
+    // The session ends when the keeper stops its new copy, which may still be incomplete.
+    commands::BlockingCluster request{host_.config(), postgres::old_copy_session};
+    const auto is_answered = [&](const View& view) {
+        const auto* keeper = view.find(record.keeper);
+        if (keeper == nullptr || keeper->server_version.value_or(0) / 10000 == record.old_copy.version) return true;
+        (void)request.query(record.keeper, "SELECT 1");
+        return false;
+    };
+    cluster_.wait_until(host_.config().command_timeout, is_answered);
+    return host_.restore_from_keeper();
+}
+
+Result<void> HeldPrimary::start(const Copy& copy) {
+    const auto& record = host_.record();
     const auto& policy = host_.config().policy;
     const bool is_new = &copy == &record.new_copy;
     const bool is_first_start = is_new && !record.has_new_data;
@@ -125,12 +161,8 @@ Result<void> HeldPrimary::start(const Copy& copy) {
     if (done) done = host_.stop(host_.unused(), server::StopMode::immediate);
     if (!done) return done;
 
-    // From its first connection on, the new copy may have commits that a return to the old one would lose.
-    if (is_first_start) {
-        record.has_new_data = true;
-        done = host_.save().and_then([this] { return host_.start(true); });
-        if (!done && !host_.is_running(copy)) record.has_new_data = false;
-    }
+    if (is_first_start) done = start_new_copy();
+    if (!is_new && record.is_old_copy_spent) done = restore_old_copy();
     if (done) done = run_server(!host_.is_standby(copy));
     if (done && local().role == Role::standby) done = promote();
     return done.and_then([&] { return adapt_catalog(copy); });

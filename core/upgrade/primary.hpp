@@ -27,6 +27,8 @@ class HeldPrimary {
     const Observation& local() const { return *cluster_.view().local_node(); }
     Result<void> check_nobody_left();
     Result<void> run_server(bool as_is);
+    Result<void> start_new_copy();
+    Result<void> restore_old_copy();
     Result<void> promote();
     Result<void> adapt_catalog(const Copy& copy);
 

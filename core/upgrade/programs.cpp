@@ -1,7 +1,9 @@
 #include "upgrade/programs.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <boost/algorithm/string/trim.hpp>
 #include <filesystem>
 #include <thread>
 
@@ -9,65 +11,43 @@
 #include "os/process.hpp"
 #include "output/units.hpp"
 #include "postgres/libpq_variables.hpp"
+#include "server/data_directory/own_files.hpp"
 
 namespace pgcm::upgrade {
 namespace {
 
-constexpr milliseconds rough_statistics_timeout = 5s;
+constexpr std::size_t longest_excerpt = 600;
 
-Invocation server_program(const Copy& copy, const std::string& name, const std::vector<std::string>& arguments) {
-    auto invocation = bootstrap::program({copy.paths.bin_dir + "/" + name});
-    invocation.argv.insert(invocation.argv.end(), arguments.begin(), arguments.end());
-    for (const auto& variable : postgres::all_libpq_variables()) invocation.environment.emplace_back(variable, "");
-    invocation.environment.emplace_back("PGDATA", "");
-    return invocation;
-}
-
-std::string job_count() {
-    return std::to_string(std::clamp(std::thread::hardware_concurrency(), 1U, 8U));
-}
-
-// For a start that only pg_upgrade or a check uses.
-std::vector<std::string> private_server_options(const Copy& copy) {
-    std::vector<std::string> options{"--external_pid_file=", "--ssl=off", "--logging_collector=off",
-                                     "--synchronous_standby_names=", "--default_transaction_read_only=off"};
-    if (!copy.paths.config_file.empty()) options.push_back("--config_file=" + copy.paths.config_file);
-    return options;
-}
-
-// Beside the running server, which has the memory.
-const std::vector<std::string> small_server_options{"--shared_buffers=32MB", "--huge_pages=off"};
-
-// pg_upgrade explains a failure in its last lines, and lists the objects in a file.
+// pg_upgrade explains a failure in its last lines, and refers to a list of objects or to a log. Those are deleted with
+// the new copy, so their content becomes part of the message.
 std::string pg_upgrade_failure(const Outcome& outcome, const std::vector<std::string>& directories) {
-    constexpr std::size_t longest = 600;
     std::string text;
     for (const auto& line : postgres::split(outcome.output + outcome.errors, '\n')) {
+        const bool refers_to_log =
+            line.starts_with("Consult the last few lines") || line.starts_with("the probable cause of the failure");
         if (line.ends_with(" ok")) text.clear();
-        if (!line.ends_with(" ok") && !line.starts_with("---") && line != "Failure, exiting") text += line + " ";
+        if (!line.ends_with(" ok") && !line.starts_with("---") && line != "Failure, exiting" && !refers_to_log)
+            text += boost::trim_copy(line) + " ";
     }
 
     std::error_code ignored;
     for (const auto& directory : directories)
-        for (const auto& file : std::filesystem::recursive_directory_iterator{directory, ignored})
-            if (file.path().extension() == ".txt")
-                text += read_file(file.path().string()).value_or("").value_or("").substr(0, longest);
-    return output::printable(text.substr(0, 3 * longest));
+        for (const auto& file : std::filesystem::recursive_directory_iterator{directory, ignored}) {
+            const auto content = [&] { return read_file(file.path().string()).value_or("").value_or(""); };
+            if (file.path().extension() == ".txt") text += content().substr(0, longest_excerpt);
+            if (file.path().extension() == ".log") text += errors_in_log(content());
+        }
+    return output::printable(text.substr(0, 3 * longest_excerpt));
 }
 
 Result<void> pg_upgrade(const Copy& from, const Copy& to, const std::string& work_dir,
                         std::vector<std::string> arguments, std::vector<std::string> new_options) {
-    // Its servers have no TCP port, and their socket is in this private directory.
-    const auto hba_file = work_dir + "/pg_hba.conf";
-    auto done = remove_tree(work_dir);
-    if (done) done = make_directory(work_dir);
-    if (done) done = write_file(hba_file, "local all all trust\n");
+    auto done = prepare_work_dir(work_dir).and_then([&] { return allow_binary_upgrade(to); });
     if (!done) return done;
 
-    auto old_options = private_server_options(from);
-    std::ranges::copy(private_server_options(to), std::back_inserter(new_options));
+    const auto old_options = private_server_options(from, work_dir);
+    std::ranges::copy(private_server_options(to, work_dir), std::back_inserter(new_options));
     new_options.emplace_back("--archive_mode=off");
-    for (auto* options : {&old_options, &new_options}) options->push_back("--hba_file=" + hba_file);
     arguments.insert(arguments.end(), {"--old-bindir=" + from.paths.bin_dir, "--new-bindir=" + to.paths.bin_dir,
                                        "--old-datadir=" + from.paths.data_dir, "--new-datadir=" + to.paths.data_dir,
                                        "--old-options=" + output::joined(old_options, shell_quoted, " "),
@@ -88,64 +68,100 @@ Result<void> pg_upgrade(const Copy& from, const Copy& to, const std::string& wor
 
 }  // namespace
 
+Invocation server_program(const Copy& copy, const std::string& name, const std::vector<std::string>& arguments) {
+    auto invocation = bootstrap::program({copy.paths.bin_dir + "/" + name});
+    invocation.argv.insert(invocation.argv.end(), arguments.begin(), arguments.end());
+    for (const auto& variable : postgres::all_libpq_variables()) invocation.environment.emplace_back(variable, "");
+    invocation.environment.emplace_back("PGDATA", "");
+    return invocation;
+}
+
+std::string job_count() {
+    return std::to_string(std::clamp(std::thread::hardware_concurrency(), 1U, 8U));
+}
+
+Result<void> prepare_work_dir(const std::string& work_dir) {
+    auto done = remove_tree(work_dir);
+    if (done) done = make_directory(work_dir);
+    return done.and_then([&] { return write_unsynced(work_dir + "/pg_hba.conf", "local all all trust\n"); });
+}
+
+std::vector<std::string> private_server_options(const Copy& copy, const std::string& work_dir) {
+    std::vector<std::string> options{"--external_pid_file=",
+                                     "--ssl=off",
+                                     "--logging_collector=off",
+                                     "--synchronous_standby_names=",
+                                     "--default_transaction_read_only=off",
+                                     "--hba_file=" + work_dir + "/pg_hba.conf"};
+    if (!copy.paths.config_file.empty()) options.push_back("--config_file=" + copy.paths.config_file);
+    return options;
+}
+
+std::vector<std::string> small_server_options() {
+    return {"--shared_buffers=32MB", "--huge_pages=off"};
+}
+
+Result<void> allow_binary_upgrade(const Copy& copy) {
+    if (copy.version != 17) return {};
+    return server::set_parameters(copy.paths.data_dir, {{std::string{binary_upgrade_obstacle}, "-1"}});
+}
+
+Result<void> check_binary_upgrade(const Copy& copy) {
+    if (copy.version != 17) return {};
+    auto invocation = server_program(copy, "postgres", {"-C", "port", "-b", "-D", copy.paths.data_dir});
+    if (!copy.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + copy.paths.config_file);
+    const auto outcome = wait_for(invocation);
+    if (!outcome) return fail(outcome.error());
+    if (outcome->ok() || outcome->errors.find(binary_upgrade_obstacle) == std::string::npos) return {};
+    return fail(
+        ErrorCode::refused,
+        fmt::format("before 17.6, PostgreSQL 17 does not start for pg_upgrade with a limit in {}",
+                    binary_upgrade_obstacle),
+        fmt::format("install its latest minor release; or run `pgcm settings {0}=-1`, and give the limit to the "
+                    "new version with --set {0}=VALUE",
+                    binary_upgrade_obstacle));
+}
+
 Result<void> run_initdb(const Copy& copy, const Survey& survey) {
     auto arguments = survey.initdb_options;
-    // pg_upgrade syncs the directory.
     arguments.insert(arguments.end(), {"--pgdata=" + copy.paths.data_dir, "--username=" + survey.superuser,
                                        "--auth=reject", "--no-sync"});
+    if (!copy.wal_dir.empty()) arguments.push_back("--waldir=" + copy.wal_dir);
     if (auto made = make_directories(copy.paths.data_dir); !made) return made;
+    server::remove_empty_lost_and_found(copy.paths.data_dir);
     return bootstrap::run_program(server_program(copy, "initdb", arguments));
 }
 
-Result<std::vector<std::string>> available_extensions(const Copy& copy) {
-    std::vector<std::string> arguments{"--single", "-D", copy.paths.data_dir, "--archive_mode=off"};
-    std::ranges::copy(private_server_options(copy), std::back_inserter(arguments));
-    std::ranges::copy(small_server_options, std::back_inserter(arguments));
-    arguments.emplace_back("postgres");
-
-    auto invocation = server_program(copy, "postgres", arguments);
-    invocation.input = "SELECT pg_catalog.string_agg(name, '/') AS names FROM pg_catalog.pg_available_extensions\n";
-    const auto output = bootstrap::output_of(invocation);
-    if (!output)
-        return fail(
-            ErrorCode::refused,
-            fmt::format("PostgreSQL {} does not start with this configuration: {}", copy.version, output.error().what),
-            "install the missing library, or change the setting with --set NAME=VALUE");
-
-    // It prints: names = "a/b/c"
-    const auto parts = postgres::split(*output, '"');
-    return postgres::split(parts.size() > 1 ? parts[1] : "", '/');
+Result<void> sync_data_directory(const Copy& copy) {
+    auto invocation = server_program(copy, "initdb", {"--sync-only", "--pgdata=" + copy.paths.data_dir});
+    invocation.timeout = no_deadline;
+    return bootstrap::run_program(invocation);
 }
 
-Result<void> run_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,
-                            const std::string& work_dir) {
-    return pg_upgrade(from, to, work_dir, {"--username=" + superuser}, {});
+Result<void> run_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser, const std::string& work_dir,
+                            FileTransfer method) {
+    std::vector<std::string> arguments{"--username=" + superuser};
+    if (method != FileTransfer::copy) arguments.push_back(fmt::format("--{}", name_of(method)));
+    if (to.version >= 15) arguments.emplace_back("--no-sync");
+    return pg_upgrade(from, to, work_dir, arguments, {});
 }
 
 Result<void> check_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,
                               const std::string& work_dir) {
     return running_server(from).and_then([&](const bootstrap::HostServer& server) {
         return pg_upgrade(from, to, work_dir, {"--check", "--username=" + superuser, "--old-port=" + server.port},
-                          small_server_options);
+                          small_server_options());
     });
 }
 
-Result<void> analyze_all(const Copy& copy, Statistics statistics) {
-    const auto server = running_server(copy);
-    if (!server) return fail(server.error());
-
-    const bool is_rough = statistics == Statistics::rough;
-    auto invocation = server_program(copy, "vacuumdb",
-                                     {"--all", "--analyze-only", "--quiet", "--no-password", "--jobs=" + job_count(),
-                                      "--host=" + server->socket_dir, "--port=" + server->port});
-    if (is_rough && copy.version >= 18) invocation.argv.emplace_back("--missing-stats-only");
-    std::erase_if(invocation.environment, [](const auto& variable) { return variable.first == "PGOPTIONS"; });
-    invocation.environment.emplace_back(
-        "PGOPTIONS",
-        std::string{"-c synchronous_commit=local -c statement_timeout=0 -c default_transaction_read_only=off"} +
-            (is_rough ? " -c default_statistics_target=1" : ""));
-    invocation.timeout = is_rough ? rough_statistics_timeout : no_deadline;
-    return bootstrap::run_program(invocation);
+std::string errors_in_log(const std::string& log) {
+    std::vector<std::string> errors;
+    for (const auto& line : postgres::split(log, '\n')) {
+        const auto has = [&](std::string_view part) { return line.find(part) != std::string::npos; };
+        // "from TOC entry 215; 1259 16400 VIEW name owner" ends with the object.
+        if (has("from TOC entry") || has(": error: ") || has("FATAL: ") || has("ERROR: ")) errors.push_back(line);
+    }
+    return output::printable(without_secrets(fmt::format("{}", fmt::join(errors, "; ")).substr(0, longest_excerpt)));
 }
 
 }  // namespace pgcm::upgrade

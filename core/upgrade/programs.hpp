@@ -1,23 +1,40 @@
 #pragma once
 // Runs PostgreSQL's programs for an upgrade. All of it blocks.
+#include "os/invocation.hpp"
 #include "upgrade/survey.hpp"
 
 namespace pgcm::upgrade {
 
-// The data directory must not exist.
-Result<void> run_initdb(const Copy& copy, const Survey& survey);
-// Of a copy that is not running. Also fails if it cannot load its shared_preload_libraries.
-Result<std::vector<std::string>> available_extensions(const Copy& copy);
+// A program of that copy's version, without libpq's variables.
+Invocation server_program(const Copy& copy, const std::string& name, const std::vector<std::string>& arguments);
+std::string job_count();
 
-// pg_upgrade copies the files, so that the old version can be started again. `work_dir` is created and removed.
-Result<void> run_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,
-                            const std::string& work_dir);
+// Creates an empty directory for the socket of a server that only pg_upgrade or a check uses, and its pg_hba.conf.
+Result<void> prepare_work_dir(const std::string& work_dir);
+std::vector<std::string> private_server_options(const Copy& copy, const std::string& work_dir);
+// Beside the running server, which has the memory.
+std::vector<std::string> small_server_options();
+
+// PostgreSQL 17.0 to 17.5 does not start for pg_upgrade while a configuration file limits this.
+inline constexpr std::string_view binary_upgrade_obstacle = "max_slot_wal_keep_size";
+// Lifts that limit in postgresql.auto.conf of a new copy.
+Result<void> allow_binary_upgrade(const Copy& copy);
+// Error: refused, if it is in the way of the old copy, whose files an upgrade does not change.
+Result<void> check_binary_upgrade(const Copy& copy);
+
+// The data directory must be empty or absent.
+Result<void> run_initdb(const Copy& copy, const Survey& survey);
+Result<void> sync_data_directory(const Copy& copy);
+
+// `work_dir` is created and removed. The caller syncs the new data directory.
+Result<void> run_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser, const std::string& work_dir,
+                            FileTransfer method);
 // The same with --check, while the old server runs.
 Result<void> check_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,
                               const std::string& work_dir);
 
-// Rough statistics take seconds, and keep the first queries from the worst plans.
-enum class Statistics { rough, full };
-Result<void> analyze_all(const Copy& copy, Statistics statistics);
+// The errors in a log of pg_restore or of a server, with the object that failed. It leaves out the statements, which
+// may hold passwords.
+std::string errors_in_log(const std::string& log);
 
 }  // namespace pgcm::upgrade

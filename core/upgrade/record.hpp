@@ -6,6 +6,7 @@
 #include "commands/planned/record.hpp"
 #include "config/upgraded_paths.hpp"
 #include "model/lease.hpp"
+#include "os/file_transfer.hpp"
 #include "server/data_directory/auto_conf.hpp"
 
 namespace pgcm::upgrade {
@@ -18,12 +19,16 @@ struct Target {
     int version = 0;
     std::string bin_dir;  // empty: searched for on each host
     server::Parameters settings;
+    // Chosen by the check. A node without an entry copies.
+    std::map<std::string, FileTransfer> methods{};
+    NodeName keeper{};  // if a node links: one whose old copy stays whole
 };
 
 // One version's data directory, programs and configuration.
 struct Copy {
     int version = 0;
     config::ServerPaths paths;
+    std::string wal_dir{};  // of a new copy whose pg_wal is a symbolic link
 };
 
 struct UpgradeRecord {
@@ -48,6 +53,14 @@ struct UpgradeRecord {
     std::string bin_dir{};  // as the operator gave it
     std::vector<std::string> initdb_options{};
     std::string superuser{};
+
+    // As in Target.
+    std::map<std::string, FileTransfer> methods{};
+    NodeName keeper{};
+    // The old copy shares its files with a new one that may have changed them, so it must never start.
+    bool is_old_copy_spent = false;
+
+    FileTransfer method_of(const NodeName& node) const;
 };
 
 // An operator's instruction to the local worker, for the time in which no agent takes orders.

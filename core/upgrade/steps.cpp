@@ -32,7 +32,7 @@ PlannedSteps upgrade_steps(const NodeName& primary, int old_version, int new_ver
             {Kind::pg_upgrade, "run pg_upgrade", primary},
             start_step(primary, new_version),
             {Kind::serve, "gather rough statistics, and wait until commits are possible", primary},
-            {Kind::standbys, "wait until the standbys are cloned"},
+            {Kind::standbys, "wait until the standbys are upgraded"},
             release_step(),
             {Kind::analyze, "gather full statistics", primary}};
 }

@@ -19,18 +19,22 @@ constexpr std::string_view sizes_sql = R"(
 SELECT CASE WHEN pg_tablespace_location(oid) LIKE '/%' THEN pg_tablespace_location(oid) ELSE '' END,
        sum(pg_tablespace_size(oid)) FROM pg_tablespace GROUP BY 1)";
 
+constexpr std::string_view catalog_size_sql = R"(
+SELECT sum(pg_total_relation_size(oid)) FROM pg_class
+ WHERE relkind = 'r' AND relnamespace = 'pg_catalog'::regnamespace AND relname <> 'pg_largeobject')";
+
 constexpr std::string_view changed_rows_sql = R"(
 SELECT n_tup_ins + n_tup_upd + n_tup_del, format('%I.%I.%I', current_database(), schemaname, relname)
   FROM pg_stat_user_tables WHERE n_tup_ins + n_tup_upd + n_tup_del > 0 AND current_database() <> 'pgcm')";
 
 // The rows of all databases together.
 Result<postgres::Table> query_each_database(const bootstrap::HostServer& server, const std::string& sql) {
-    const auto databases = bootstrap::query_as_superuser(server, "SELECT datname FROM pg_database WHERE datallowconn");
+    const auto databases = database_names(server);
     if (!databases) return fail(databases.error());
 
     postgres::Table all;
-    for (const auto& database : databases->rows) {
-        const auto table = bootstrap::query_as_superuser(server, sql, database.at(0).value_or(""));
+    for (const auto& database : *databases) {
+        const auto table = bootstrap::query_as_superuser(server, sql, database);
         if (!table) return fail(table.error());
         all.rows.insert(all.rows.end(), table->rows.begin(), table->rows.end());
     }
@@ -43,7 +47,8 @@ void to_json(nlohmann::json& document, const Survey& survey) {
     document = {{"initdb_options", survey.initdb_options},
                 {"superuser", survey.superuser},
                 {"extensions", survey.extensions},
-                {"bytes", survey.bytes}};
+                {"bytes", survey.bytes},
+                {"catalog_bytes", survey.catalog_bytes}};
 }
 
 void from_json(const nlohmann::json& document, Survey& survey) {
@@ -51,6 +56,7 @@ void from_json(const nlohmann::json& document, Survey& survey) {
     document.at("superuser").get_to(survey.superuser);
     document.at("extensions").get_to(survey.extensions);
     document.at("bytes").get_to(survey.bytes);
+    survey.catalog_bytes = document.value("catalog_bytes", std::uint64_t{0});
 }
 
 Result<bootstrap::HostServer> running_server(const Copy& copy) {
@@ -63,6 +69,28 @@ Result<bootstrap::HostServer> running_server(const Copy& copy) {
     return bootstrap::find_superuser(server, {}).map([&] { return server; });
 }
 
+Result<std::vector<std::string>> database_names(const bootstrap::HostServer& server) {
+    return bootstrap::query_as_superuser(server, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY oid")
+        .map([](const postgres::Table& table) {
+            std::vector<std::string> names;
+            for (const auto& row : table.rows) names.push_back(row.at(0).value_or(""));
+            return names;
+        });
+}
+
+Result<void> check_bootstrap_login(const bootstrap::HostServer& server, const std::string& superuser) {
+    auto as_bootstrap = server;
+    as_bootstrap.superuser.set("user", superuser);
+    const auto answer = bootstrap::query_as_superuser(as_bootstrap, "SELECT 1");
+    if (answer) return {};
+    return fail(
+        ErrorCode::refused,
+        fmt::format("pg_upgrade must log in as {}, the role that has run initdb: {}", superuser, answer.error().what),
+        fmt::format("let the system user {} log in as {} by the Unix socket: with a user name map in "
+                    "pg_ident.conf, or with a password in its ~/.pgpass",
+                    server.owner, superuser));
+}
+
 Result<Survey> survey_primary(const Copy& copy, int new_version) {
     const auto server = running_server(copy);
     if (!server) return fail(server.error());
@@ -72,6 +100,8 @@ Result<Survey> survey_primary(const Copy& copy, int new_version) {
     if (!sizes) return fail(sizes.error());
     const auto extensions = query_each_database(*server, "SELECT extname FROM pg_extension");
     if (!extensions) return fail(extensions.error());
+    const auto catalogs = query_each_database(*server, std::string{catalog_size_sql});
+    if (!catalogs) return fail(catalogs.error());
 
     const auto column = [&](std::size_t number) { return cluster->rows.at(0).at(number).value_or(""); };
     Survey survey{{"--encoding=" + column(0), "--lc-collate=" + column(1), "--lc-ctype=" + column(2),
@@ -89,6 +119,7 @@ Result<Survey> survey_primary(const Copy& copy, int new_version) {
     for (const auto& row : extensions->rows) names.insert(row.at(0).value_or(""));
     survey.extensions.assign(names.begin(), names.end());
     for (const auto& row : sizes->rows) survey.bytes[row.at(0).value_or("")] = std::stoull(row.at(1).value_or("0"));
+    for (const auto& row : catalogs->rows) survey.catalog_bytes += std::stoull(row.at(0).value_or("0"));
     return survey;
 }
 

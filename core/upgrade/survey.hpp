@@ -13,6 +13,7 @@ struct Survey {
     std::string superuser;                    // who ran initdb
     std::vector<std::string> extensions;
     std::map<std::string, std::uint64_t> bytes;  // by the location of a tablespace; "" is the data directory
+    std::uint64_t catalog_bytes = 0;             // what even links and reflinks must create anew
 };
 
 void to_json(nlohmann::json& json, const Survey& survey);
@@ -20,6 +21,11 @@ void from_json(const nlohmann::json& json, Survey& survey);
 
 // Error: it does not run, or rejects the superuser.
 Result<bootstrap::HostServer> running_server(const Copy& copy);
+
+// Of those that accept connections.
+Result<std::vector<std::string>> database_names(const bootstrap::HostServer& server);
+// Error: pg_upgrade could not log in to the running server as the role that has run initdb.
+Result<void> check_bootstrap_login(const bootstrap::HostServer& server, const std::string& superuser);
 
 Result<Survey> survey_primary(const Copy& copy, int new_version);
 // The rows that were changed according to the statistics, in words; empty if they show none.

@@ -49,6 +49,8 @@ class OrderHandler {
                 {"version", host.current().version},
                 {"unused_data_dir", host.unused().paths.data_dir},
                 {"has_unused_copy", exists(host.unused().paths.data_dir + "/PG_VERSION").value_or(false)},
+                {"old_copy_spent", record_->is_old_copy_spent},
+                {"keeper", record_->keeper.str()},
                 {"stopped_at", record_->stopped_at ? format_time(*record_->stopped_at) : ""}};
     }
 
@@ -59,16 +61,15 @@ class OrderHandler {
         const auto new_copy = new_copy_of(*old_copy, target());
         if (!new_copy) return fail(new_copy.error());
 
-        // A failed upgrade removes the new copy, so it must be entirely its own.
-        for (const auto& directory : {new_copy->paths.data_dir, config_dir_of(*new_copy)})
-            if (!names_in(directory).value_or(std::vector<std::string>{}).empty())
-                return fail(ErrorCode::refused, directory + " is not empty");
+        if (auto empty = check_is_empty(*new_copy); !empty) return fail(empty.error());
 
         UpgradeRecord record;
         record.old_copy = *old_copy;
         record.new_copy = *new_copy;
         record.settings = target().settings;
         record.bin_dir = target().bin_dir;
+        record.methods = target().methods;
+        record.keeper = target().keeper;
         record.upgraded_primary = primary;
         return record;
     }

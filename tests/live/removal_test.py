@@ -1,27 +1,13 @@
 #!/usr/bin/python3
 """No upgrade, rewind, clone or join removes what a server uses, or the files of another file system. Root."""
-from pathlib import Path
-
 from layout_cluster import LayoutScenario
-from newer_servers import bin_dir
 from scenario import main
+from upgrade_scenario import UpgradeScenario
 from waiting import until
 
 
-class Upgrade(LayoutScenario):
+class Upgrade(UpgradeScenario):
     durability = "async"
-
-    def upgrade(self, *words):
-        return self.cluster.pgcm(self.cluster["p1"], "upgrade", *words, "--yes", seconds=300)
-
-    def to_17(self, *words):
-        return self.upgrade("--to", "17", "--bin-dir", str(bin_dir(17)), *words)
-
-    def settle(self):
-        self.cluster.pgcm(self.cluster["p1"], "status", "--wait", "--timeout", "120s", seconds=150).expect(0)
-        for node in self.cluster:
-            until("the worker ends", lambda: "pgcm internal-upgrade" not in str(node.processes()))
-            node.data = Path(node.value("SHOW data_directory"))
 
     def test_a_tablespace_inside_the_data_directory_is_refused(self):
         node = self.found()

@@ -48,10 +48,11 @@ asio::awaitable<Result<void>> LocalSuperuser::log_in(postgres::Session& session)
     conninfo.set("options", superuser_options).set("application_name", "pgcm");
     const auto opened = co_await server::log_in(session, std::move(conninfo), superuser_timeout);
     if (opened) co_return Result<void>{};
-    co_return fail(
-        ErrorCode::refused,
-        postgres::to_error(opened.error(), "the agent could not log in as the superuser " + user).what,
-        fmt::format("pg_hba.conf needs an earlier entry 'local all {0} peer', and the agent must run as {0}", user));
+    co_return fail(ErrorCode::refused,
+                   postgres::to_error(opened.error(), "the agent could not log in as the superuser " + user).what,
+                   fmt::format("pg_hba.conf needs an earlier entry 'local all {0} peer', and the agent must run as "
+                               "{0}; if your superuser has another name: CREATE ROLE {0} SUPERUSER LOGIN",
+                               user));
 }
 
 asio::awaitable<Result<void>> LocalSuperuser::test_login() {

@@ -190,6 +190,7 @@ Result<Survey> survey(const ServerFiles& place) {
     if (const auto use = use_of(parent_of(clone_path(place)))) survey.free_bytes = use->free_bytes;
     if (survey.host.directory_role == DataDirectoryRole::unknown)
         return fail("could not inspect " + place.data_dir + ": " + survey.host.message);
+    if (const auto wal = place.data_dir + "/pg_wal"; is_link(wal)) survey.wal_directory = real_place(wal);
     if (survey.host.directory_role == DataDirectoryRole::empty) return survey;
     const auto version = major_version(place.data_dir);
     if (!version) return fail(version.error());
@@ -210,8 +211,6 @@ Result<Survey> survey(const ServerFiles& place) {
     survey.primary_conninfo = configured(place, "primary_conninfo");
     if (survey.primary_conninfo.empty()) survey.primary_conninfo = kept_upstream(place);
     survey.restore_command = !configured(place, "restore_command").empty();
-    const auto wal = place.data_dir + "/pg_wal";
-    if (is_link(wal)) survey.wal_directory = real_place(wal);
     return survey;
 }
 

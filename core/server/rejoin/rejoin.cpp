@@ -69,7 +69,9 @@ Done Rejoin::look() {
     const auto facts = co_await facts_of(primary_);
     if (!facts) co_return fail(facts.error());
     facts_ = *facts;
-    if (facts_.in_recovery)
+    if (facts_.in_recovery && request_.accepts_standby)
+        facts_.timeline = facts_.control_timeline;
+    else if (facts_.in_recovery)
         co_return fail(ErrorCode::refused, primary_.called() + " is a standby itself",
                        "name the primary with --to NODE");
     if (!facts_.timeline || facts_.system_identifier == 0)
@@ -266,10 +268,11 @@ Detail Rejoin::await_turn(bool may_wait) {
     turn_.emplace(executor_, site_.resolver, request_.upstream, primary_.called(), site_.command_timeout);
     // Anybody may lock what they like; only sessions of our role are in the way.
     const auto lock = fmt::format(
-        "SELECT pg_catalog.pg_try_advisory_lock({}, 1) OR NOT EXISTS (SELECT FROM pg_catalog.pg_locks l"
-        " JOIN pg_catalog.pg_stat_activity a USING (pid) WHERE l.locktype = 'advisory' AND l.classid = '{}'::oid"
-        " AND l.objid = 1 AND l.objsubid = 2 AND l.granted AND a.usename = current_user)",
-        request_.rebuild_lock->lock_class, static_cast<std::uint32_t>(request_.rebuild_lock->lock_class));
+        "SELECT pg_catalog.pg_try_advisory_lock({0}, {2}) OR NOT EXISTS (SELECT FROM pg_catalog.pg_locks l"
+        " JOIN pg_catalog.pg_stat_activity a USING (pid) WHERE l.locktype = 'advisory' AND l.classid = '{1}'::oid"
+        " AND l.objid = {2} AND l.objsubid = 2 AND l.granted AND a.usename = current_user)",
+        request_.rebuild_lock->lock_class, static_cast<std::uint32_t>(request_.rebuild_lock->lock_class),
+        static_cast<int>(postgres::TurnLock::rebuild));
     for (;;) {
         const auto mine = co_await turn_->get("take the rebuild lock on", lock);
         if (!mine) co_return fail(mine.error());
@@ -301,7 +304,7 @@ Done Rejoin::ask_primary_again() {
     primary_.session().close();
     const auto facts = co_await facts_of(primary_);
     if (!facts) co_return fail(facts.error());
-    if (facts->in_recovery || facts->system_identifier != facts_.system_identifier)
+    if ((facts->in_recovery && !request_.accepts_standby) || facts->system_identifier != facts_.system_identifier)
         co_return fail(ErrorCode::refused, primary_.called() + " is no longer a primary of this cluster");
     co_return Result<void>{};
 }

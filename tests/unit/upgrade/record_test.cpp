@@ -62,6 +62,23 @@ TEST_F(StoredUpgrade, keeps_each_flag_apart) {
     }
 }
 
+TEST_F(StoredUpgrade, keeps_the_methods_and_without_them_copies) {
+    const auto node = NodeName::make("a").value();
+    auto record = load(first_schema).value().value();
+    EXPECT_EQ(record.method_of(node), FileTransfer::copy);
+    EXPECT_FALSE(record.is_old_copy_spent);
+
+    record.methods["a"] = FileTransfer::link;
+    record.keeper = NodeName::make("b").value();
+    record.is_old_copy_spent = true;
+    record.new_copy.wal_dir = "/wal/17";
+    const auto read = load(stored(record)).value().value();
+    EXPECT_EQ(read.method_of(node), FileTransfer::link);
+    EXPECT_EQ(read.keeper, record.keeper);
+    EXPECT_TRUE(read.is_old_copy_spent);
+    EXPECT_EQ(read.new_copy.wal_dir, "/wal/17");
+}
+
 TEST_F(StoredUpgrade, keeps_its_times_and_settings) {
     auto record = load(first_schema).value().value();
     record.stopped_at = WallTime{1000h};

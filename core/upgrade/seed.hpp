@@ -1,0 +1,46 @@
+#pragma once
+// The seed is what pg_upgrade has created on the primary: the new data directory without the tables and indexes that
+// it took over. A standby makes its new copy from the seed and from its own files (PROTOCOL.md, "Major upgrades").
+#include <functional>
+
+#include "upgrade/record.hpp"
+
+namespace pgcm::upgrade {
+
+// In the new data directory. pg_basebackup and pg_rewind skip that name.
+inline constexpr std::string_view seed_directory = "pgsql_tmp.pgcm-seed";
+
+// From version 15 on, pg_upgrade keeps the names of the files.
+constexpr bool can_be_seeded(int new_version) {
+    return new_version >= 15;
+}
+
+// After pg_upgrade, and before the new copy starts. `checkpoint`: that of the old copy's shutdown. Nothing is synced.
+Result<void> write_seed(const Copy& from, const Copy& to, Lsn checkpoint);
+Result<void> remove_seed(const Copy& copy);
+
+// Returns up to `bytes` of a file, whose path is relative to the primary's data directory.
+using ReadRemote = std::function<Result<std::string>(const std::string& path, std::uint64_t offset, std::size_t bytes)>;
+
+// A seed as a standby sees it.
+struct Seed {
+    struct File {
+        std::string path;
+        std::uint64_t size = 0;
+        std::uint64_t stored = 0;  // the rest is zeros
+    };
+
+    Lsn checkpoint;
+    std::vector<std::string> directories;            // each after its parent
+    std::vector<File> files;                         // in the order of their contents
+    std::map<std::string, std::uint64_t> relations;  // that the standby has itself, each with its logged_size()
+};
+
+Result<Seed> read_seed(const ReadRemote& read);
+
+// Fills the new data directory, except for global/pg_control, which it returns: the copy is complete when that is
+// written. The old copy must have stopped at the seed's checkpoint. Error: also, a relation differs from the primary's.
+Result<std::string> fill_from_seed(const Seed& seed, const ReadRemote& read, const Copy& from, const Copy& to,
+                                   FileTransfer method);
+
+}  // namespace pgcm::upgrade

@@ -1,0 +1,140 @@
+#include "upgrade/standby_copy.hpp"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "agent/cipher.hpp"
+#include "commands/planned/store.hpp"
+#include "upgrade/carry_over.hpp"
+#include "upgrade/layout.hpp"
+#include "upgrade/programs.hpp"
+#include "upgrade/seed.hpp"
+
+namespace pgcm::upgrade {
+namespace {
+
+std::string control_file_of(const Copy& copy) {
+    return fmt::format("{}/{}", copy.paths.data_dir, control_file);
+}
+
+// With the configuration, and the link of pg_wal.
+Result<void> create_empty_copy(UpgradeHost& host) {
+    const auto& record = host.record();
+    const auto& copy = record.new_copy;
+    const auto carried =
+        host.remove(copy).and_then([&] { return carry_over_configuration(record.old_copy, copy, record.settings); });
+    if (!carried) return fail(carried.error());
+    if (copy.wal_dir.empty()) return {};
+
+    if (auto made = make_directories(copy.wal_dir); !made) return made;
+    std::error_code error;
+    std::filesystem::create_directory_symlink(copy.wal_dir, copy.paths.data_dir + "/pg_wal", error);
+    return error ? fail(system_error("could not link pg_wal to", copy.wal_dir, error.value())) : Result<void>{};
+}
+
+class SeededCopy {
+  public:
+    explicit SeededCopy(UpgradeHost& host) : host_(host), record_(host.record()), cluster_(host.config()) {}
+
+    Result<void> create() {
+        if (!can_be_seeded(record_.new_copy.version)) return fail("pg_upgrade renames the files before version 15");
+        const ReadRemote read = [this](const auto& path, auto offset, auto bytes) {
+            return read_file(path, offset, bytes);
+        };
+        const auto seed = reserve_wal().and_then([&] { return read_seed(read); });
+        if (!seed) return fail(seed.error());
+        if (auto stopped = stop_at(seed->checkpoint); !stopped) return stopped;
+
+        const auto& copy = record_.new_copy;
+        const auto control = fill_from_seed(*seed, read, record_.old_copy, copy, record_.method_of(local()));
+        if (!control) return fail(control.error());
+        auto done = server::prepare_standby(copy.paths.data_dir, std::nullopt);
+        if (done) done = sync_data_directory(copy);
+        return done.and_then([&] { return write_file(control_file_of(copy), *control); });
+    }
+
+  private:
+    const NodeName& local() const { return *host_.config().local; }
+
+    // The new copy begins at the checkpoint of pg_upgrade, however long its files take.
+    Result<void> reserve_wal() {
+        const auto& config = host_.config();
+        const auto slot = slot_name(config.server.slot, local());
+        if (slot.empty()) return {};
+        server::ServerConnection primary{cluster_.executor(), cluster_.resolver(),
+                                         config.reach(*config.find(record_.coordinator)), record_.coordinator.str(),
+                                         config.command_timeout};
+        return cluster_.run(server::provide_slot(primary, slot)).map([](const std::string&) {});
+    }
+
+    Result<std::string> read_file(const std::string& path, std::uint64_t offset, std::size_t bytes) {
+        const auto sql = fmt::format("SELECT encode(pg_read_binary_file({}, {}, {}, false), 'hex')",
+                                     postgres::Session::quote_literal(path), offset, bytes);
+        const auto answer = cluster_.query(record_.coordinator, sql);
+        if (!answer) return fail(answer.error());
+        auto content = agent::from_hex(answer->single().value_or(""));
+        if (!content) return fail("could not decode " + path);
+        return std::move(*content);
+    }
+
+    // The files of a standby are as good as the primary's only after it has replayed all WAL of the old version.
+    Result<void> stop_at(Lsn checkpoint) {
+        const auto& copy = record_.old_copy;
+        const auto has_replayed = [&](const View& view) {
+            const auto& server = *view.find(local());
+            return server.replayed > checkpoint || !host_.is_running(copy) ||
+                   (server.reach == Reach::accepting && position(server) && position(server) <= checkpoint);
+        };
+        const bool is_delayed = host_.config().find(local())->delay > 0ms;
+        if (!cluster_.wait_until(is_delayed ? 0ms : host_.config().command_timeout, has_replayed))
+            return fail("this standby has not replayed all WAL of the old version");
+        if (auto stopped = host_.stop(copy, server::StopMode::clean); !stopped) return stopped;
+
+        const auto control = server::read_control_data(copy.paths.bin_dir, copy.paths.data_dir);
+        if (!control) return fail(control.error());
+        if (control->cluster_state == "shut down in recovery" && control->checkpoint == checkpoint) return {};
+        return fail(fmt::format("this standby stopped at the checkpoint {} ({}), and the primary at {}",
+                                to_string(control->checkpoint.value_or(Lsn{})), control->cluster_state.value_or(""),
+                                to_string(checkpoint)));
+    }
+
+    UpgradeHost& host_;
+    const UpgradeRecord& record_;
+    commands::BlockingCluster cluster_;
+};
+
+}  // namespace
+
+Result<bool> create_standby_copy(UpgradeHost& host) {
+    if (auto created = create_empty_copy(host); !created) return fail(created.error());
+
+    const SystemClock clock;
+    const auto method = host.record().method_of(*host.config().local);
+    commands::PlannedStep step{commands::PlannedStepKind::standbys,
+                               fmt::format("{} this node's own files", name_of(method))};
+    step.begin(clock.wall());
+    auto seeded = SeededCopy{host}.create();
+    if (!seeded) seeded.error().what += "; cloning the primary instead";
+    step.end(seeded.map([] { return std::string{}; }), clock.wall());
+    commands::record_in_history(host.config(), host.record().operation, step);
+
+    if (seeded) return true;
+    return create_empty_copy(host).map([] { return false; });
+}
+
+Result<void> attach_standby_copy(UpgradeHost& host) {
+    auto& record = host.record();
+    const bool has_data = exists(control_file_of(record.new_copy)).value_or(false);
+    // After an interruption this may be a clone, which shares no files; the old copy is then given up needlessly.
+    if (has_data && record.method_of(*host.config().local) == FileTransfer::link)
+        if (auto spent = host.spend_old_copy(); !spent) return spent;
+
+    // Otherwise a rejoin refuses after a few attempts, and waits for an operator.
+    (void)host.forget_rejoin();
+    const auto method = has_data ? server::Method::automatic : server::Method::basebackup;
+    return commands::by_hand(host.config(), {.kind = ActionKind::rejoin, .method = method})
+        .map([](const commands::CommandResult&) {});
+}
+
+}  // namespace pgcm::upgrade

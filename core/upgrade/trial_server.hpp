@@ -1,0 +1,32 @@
+#pragma once
+// A server of the new version on a scratch directory, beside the running one. It has no TCP port, and ends with this
+// object or with the process.
+#include <future>
+
+#include "bootstrap/host_server.hpp"
+#include "os/process.hpp"
+#include "upgrade/record.hpp"
+
+namespace pgcm::upgrade {
+
+class TrialServer {
+  public:
+    // `socket_dir` is private to the server's user.
+    TrialServer(Copy copy, const std::string& socket_dir, const std::string& superuser);
+    ~TrialServer() { stop(); }
+    TrialServer(const TrialServer&) = delete;
+    TrialServer& operator=(const TrialServer&) = delete;
+
+    // Returns when it accepts connections. Error: it has ended, with what it logged.
+    Result<void> start(const std::vector<std::string>& options);
+    void stop();
+
+    const bootstrap::HostServer& server() const { return server_; }
+
+  private:
+    Copy copy_;
+    bootstrap::HostServer server_;
+    std::future<Result<Outcome>> ended_;
+};
+
+}  // namespace pgcm::upgrade

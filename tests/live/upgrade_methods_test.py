@@ -1,0 +1,153 @@
+#!/usr/bin/python3
+"""`pgcm upgrade` by hard links and by reflinks: every node has the same rows afterwards, and after a rollback. Root."""
+import os
+import subprocess
+
+from newer_servers import bin_dir
+from processes import run
+from scenario import main
+from upgrade_scenario import UpgradeScenario
+from waiting import until
+
+SCHEMA = """
+CREATE EXTENSION amcheck;
+CREATE TABLE items (id serial PRIMARY KEY, name text, tags int[]);
+CREATE INDEX ON items USING gin (tags);
+CREATE INDEX ON items USING hash (name);
+INSERT INTO items (name, tags) SELECT repeat(md5(n::text), n % 3 + 1), ARRAY[n % 7] FROM generate_series(1, 30000) n;
+INSERT INTO items (name) SELECT string_agg(md5(n::text), '') FROM generate_series(1, 2000) n;
+DELETE FROM items WHERE id % 5 = 0;
+CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY HASH (id);
+CREATE TABLE parts_0 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+CREATE TABLE parts_1 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 1) TABLESPACE space;
+INSERT INTO parts SELECT generate_series(1, 5000);
+CREATE TABLE nothing (id int);
+CREATE UNLOGGED TABLE unlogged (id int PRIMARY KEY);
+INSERT INTO unlogged SELECT generate_series(1, 5000);
+SELECT lo_from_bytea(0, convert_to(repeat(md5('x'), 5000), 'UTF8'));
+"""
+TABLES = ("items", "parts", "kept", "nothing", "pg_largeobject")
+
+
+class Methods(UpgradeScenario):
+    def build(self):
+        first = self.found()
+        self.create_table(first, self.cluster.dir / "space")
+        first.sql(SCHEMA, 60)
+        self.complete()
+        first.sql("UPDATE items SET name = 'changed' WHERE id % 11 = 0", 60)
+        first.sql("VACUUM", 60)
+        return first
+
+    def path_of(self, node, table):
+        return node.data / node.value(f"SELECT pg_relation_filepath('{table}')")
+
+    def hashes(self, node):
+        return [node.value(f"SELECT md5(string_agg(t::text, '' ORDER BY t::text)) FROM {table} t", 30) for table in TABLES]
+
+    def assert_all_have(self, hashes, version):
+        self.settle()
+        for node in self.cluster:
+            self.assertEqual(int(node.value("SHOW server_version_num")) // 10000, version, node.name)
+            until(lambda: f"the rows of {node.name}", lambda: self.hashes(node) == hashes)
+            checked = run(*node.in_network(bin_dir(17) / "pg_amcheck", "--heapallindexed", "-h", node.socket,
+                                           "-p", node.port, "postgres"), seconds=120)
+            checked.expect(0)
+
+    def methods(self, *words):
+        return [node["method"] for node in self.to_17("--check", *words).expect(0).json["nodes"]]
+
+    def history(self, node):
+        return (node.state / "journal.ndjson").read_text()
+
+    def test_links_then_a_failover_and_a_rollback(self):
+        first = self.build()
+        # An extension of a table is not logged, so the standbys lack such pages.
+        with open(self.path_of(first, "items"), "ab") as file:
+            file.write(bytes(3 * 8192))
+        before = self.hashes(first)
+        files = {node: [self.path_of(node, table).stat().st_ino for table in ("items", "kept")] for node in self.cluster}
+        old = {node: node.data for node in self.cluster}
+
+        self.assertEqual(self.methods("--no-link"), ["copy", "copy", "copy"])
+        self.assertEqual(self.methods(), ["link", "link", "copy"])
+        self.to_17().expect(0)
+        self.assert_all_have(before, 17)
+        for node in self.cluster:
+            links = node.name != "p3"
+            now = [self.path_of(node, table).stat().st_ino for table in ("items", "kept")]
+            self.assertEqual(now == files[node], links, node.name)
+            self.assertEqual((old[node] / "global/pg_control").exists(), not links, "a spent copy cannot start")
+            self.assertNotIn("cloning the primary instead", self.history(node))
+        self.assertEqual(first.value("SELECT count(*) FROM unlogged"), 5000)
+        self.assertEqual(list(first.data.glob("pgsql_tmp*")), [])
+
+        self.cluster.pgcm(first, "switchover", "--to", "p2", "--yes").expect(0)
+        second = self.cluster["p2"]
+        self.assertEqual(second.value("INSERT INTO items (name) VALUES ('new') RETURNING id"), 30002)
+        second.sql("INSERT INTO unlogged VALUES (1); UPDATE items SET name = 'on 17'; DELETE FROM parts", 60)
+        self.assert_all_have(self.hashes(second), 17)
+
+        self.assertIn("The old data of p1, p2 was linked", self.upgrade("--rollback").expect(0).err)
+        self.assert_all_have(before, 15)
+        self.upgrade("--finish").expect(0)
+        self.assertEqual(list(self.cluster.dir.rglob("PG_17_*")), [])
+        self.complete()
+        self.fail_over(second)
+        self.assert_all_have(before, 15)
+
+    def test_reflinks_keep_the_old_data_of_every_node(self):
+        self.mount_xfs(self.cluster.dir)
+        first = self.build()
+        first.sql("CREATE TABLE large AS SELECT repeat('x', 1000) FROM generate_series(1, 200000); CHECKPOINT", 120)
+        before = self.hashes(first)
+
+        self.assertEqual(self.methods(), ["clone", "clone", "clone"])
+        self.to_17().expect(0)
+        self.assert_all_have(before, 17)
+        for node in self.cluster:
+            extents = run("xfs_io", "-r", "-c", "fiemap -v", self.path_of(node, "large")).expect(0).out
+            self.assertRegex(extents, r"0x200[01]\n", "shared with the old copy")
+
+        first.sql("UPDATE items SET name = 'on 17'; DELETE FROM kept", 60)
+        self.assertNotIn("was linked", self.upgrade("--rollback").expect(0).err)
+        self.assert_all_have(before, 15)
+
+    def test_a_standby_whose_files_differ_is_cloned(self):
+        first = self.build()
+        second = self.cluster["p2"]
+        self.replicate("CHECKPOINT")
+        second.sql("CHECKPOINT", 60)
+        before = self.hashes(first)
+        os.truncate(self.path_of(second, "kept"), 8192)
+
+        self.to_17().expect(0)
+        self.assert_all_have(before, 17)
+        self.assertRegex(self.history(second), r"has 8192 bytes, but \d+ on the primary; cloning the primary instead")
+
+    def test_lost_primary_after_a_standby_has_linked(self):
+        first = self.build()
+        second, keeper = self.cluster["p2"], self.cluster["p3"]
+        before = self.hashes(first)
+        command = subprocess.Popen(first.pgcm(None, "upgrade", "--to", "17", "--bin-dir", bin_dir(17), "--yes"),
+                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(command.wait)
+        self.addCleanup(command.kill)
+        until("pg_upgrade runs", lambda: "/pg_upgrade " in str(first.processes()) and (first.state / "upgrade.hold").exists(),
+              120)
+        keeper.freeze_host()  # so that the upgrade cannot end
+        until("p2 has linked", lambda: self.record(second)["cloned"], 120)
+        self.cluster.lose_host(first)
+        keeper.thaw_host()
+
+        for node in (keeper, second):
+            self.upgrade("--rollback", "--abandon", node=node).expect(0)
+        self.assertEqual(self.hashes(self.cluster.wait_primary(first)), before)
+
+        self.cluster.start_agents(first)
+        self.upgrade("--rollback", "--abandon", node=first).expect(0)
+        self.assert_all_have(before, 15)
+
+
+if __name__ == "__main__":
+    main()

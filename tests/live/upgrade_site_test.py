@@ -1,0 +1,169 @@
+#!/usr/bin/python3
+"""`pgcm upgrade` with a site's own schema, files and disks: the check foresees a failure, and nothing else changes. Root."""
+import os
+import shutil
+
+from processes import run
+from scenario import main
+from upgrade_scenario import UpgradeScenario
+from waiting import until
+
+
+class Site(UpgradeScenario):
+    durability = "async"
+
+    def alone(self, node=None):
+        node = self.found(node)
+        self.settle()
+        return node
+
+    def assert_not_ready(self, *parts, version=17):
+        postmasters = [node.postmaster() for node in self.cluster]
+        problems = str([node["problems"] for node in self.to(version, "--check").expect(5).json["nodes"]])
+        for part in parts:
+            self.assertIn(part, problems)
+        self.assertEqual([node.postmaster() for node in self.cluster], postmasters)
+        self.assertEqual(list(self.cluster.dir.rglob("pgcm-check*")), [])
+        return problems
+
+    def restart(self, node):
+        self.cluster.pgcm(node, "restart", node.name, "--yes", seconds=120).expect(0)
+
+
+class Check(Site):
+    def test_what_pg_upgrade_would_fail_on(self):
+        node = self.alone()
+        node.sql('CREATE DATABASE "it\'s a=b"', 30)
+        self.sql_in(node, "it's a=b", "CREATE VIEW writer AS SELECT checkpoints_timed FROM pg_stat_bgwriter")
+        self.assert_not_ready("a=b", "VIEW writer", "checkpoints_timed")
+        self.sql_in(node, "it's a=b", "DROP VIEW writer")
+
+        node.sql("CREATE SUBSCRIPTION feed CONNECTION 'password=secret' PUBLICATION all_tables"
+                 " WITH (connect = false, slot_name = NONE)")
+        self.assertNotIn("secret", self.assert_not_ready("feed in postgres"))
+        node.sql("DROP SUBSCRIPTION feed")
+
+        hba = node.data / "pg_hba.conf"
+        rules = hba.read_text()
+        hba.write_text(rules + "host all all 192.0.2.1/32 unknown_method\n")
+        self.assert_not_ready("does not start", "unknown_method")
+        hba.write_text(rules)
+
+        # Each fits alone.
+        disk = self.mount_memory(self.cluster.dir / "small", "60m")
+        for name in ("one", "two"):
+            node.sql(f"CREATE TABLESPACE {name} LOCATION '{self.cluster.folder(disk / name)}'", 30)
+            node.sql(f"CREATE TABLE {name} TABLESPACE {name} AS SELECT repeat('x', 1000) FROM generate_series(1, 17000)", 30)
+        node.sql("CHECKPOINT", 30)
+        self.assert_not_ready(f"not enough space in {disk}")
+        node.sql("DROP TABLE two")
+        node.sql("CHECKPOINT", 30)
+        self.assertTrue(self.to_17("--check").expect(0).json["ready"])
+
+    def test_logical_slot_that_is_behind(self):
+        node = self.alone()
+        node.sql("CREATE TABLE fed (id int)")
+        self.to_17("--set", "wal_level=logical").expect(0)
+        self.settle()
+        self.upgrade("--finish").expect(0)
+        self.settle()
+        node.sql("SELECT pg_create_logical_replication_slot('feed', 'pgoutput')", 30)
+        node.sql("INSERT INTO fed VALUES (1)")
+        self.assert_not_ready("the logical slot feed is behind", version=18)
+
+        node.sql("SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")
+        self.assertEqual(self.to(18, "--check").expect(0).json["nodes"][0]["slots"], ["feed (kept)"])
+
+    def test_superuser_with_another_name(self):
+        node = self.alone()
+        node.sql("ALTER ROLE postgres RENAME TO dba")
+        self.assertIn("CREATE ROLE postgres SUPERUSER", self.to_17("--check").expect(5).err)
+        node.sql("CREATE ROLE postgres SUPERUSER LOGIN")
+        self.assert_not_ready("pg_upgrade must log in as dba", "pg_ident.conf")
+
+        with open(node.data / "pg_ident.conf", "a") as file:
+            file.write("admins postgres dba\n")
+        self.cluster.pgcm(node, "hba", "add", "local all dba peer map=admins", "--position", "1", "--yes").expect(0)
+        self.to_17().expect(0)
+        self.settle()
+        self.assertEqual(node.value("SELECT pg_get_userbyid(10)"), "dba")
+
+
+class Files(Site):
+    def test_certificates_includes_and_statistics(self):
+        node = self.alone()
+        tls = self.cluster.folder(node.data / "tls")
+        run("openssl", "req", "-new", "-x509", "-nodes", "-subj", "/CN=p1", "-keyout", tls / "key", "-out", tls / "cert").expect(0)
+        shutil.chown(tls / "key", "root", "postgres")
+        (tls / "key").chmod(0o640)
+        self.cluster.file(node.data / "site/tuning", "work_mem = 7MB\n")
+        with open(node.data / "postgresql.conf", "a") as file:
+            file.write("include_if_exists 'site/tuning'\nssl = on\nssl_cert_file = 'tls/cert'\nssl_key_file = 'tls/key'\n")
+            file.write("include_if_exists 'log/hidden'\n")
+        hidden = self.cluster.file(node.data / "log/hidden", "temp_buffers = 9MB\n")
+        self.restart(node)
+        self.assert_not_ready("another value for temp_buffers")
+        hidden.unlink()
+
+        node.sql("""CREATE TABLE parts (id int) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF parts DEFAULT;
+                    INSERT INTO parts SELECT generate_series(1, 1000);
+                    CREATE FUNCTION inner_one(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1';
+                    CREATE FUNCTION outer_one(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN inner_one($1); END';
+                    CREATE TABLE failing AS SELECT 1 AS id; CREATE INDEX ON failing (outer_one(id))""")
+        node.sql("CREATE DATABASE later", 30)
+        self.sql_in(node, "later", "CREATE TABLE plain AS SELECT generate_series(1, 1000) AS id")
+
+        steps = self.to_17().expect(0).json["steps"]
+        self.settle()
+        self.assertEqual([node.value(f"SHOW {name}") for name in ("ssl", "work_mem")], ["on", "7MB"])
+        self.assertNotEqual(node.value("SHOW max_slot_wal_keep_size"), "-1", "the limit of `pgcm init` stays")
+        self.assertIn("ANALYZE failed for public.failing in postgres;", steps[-1]["detail"])
+        buckets = "SELECT cardinality(histogram_bounds) FROM pg_stats WHERE tablename = '{}'"
+        self.assertEqual(node.sql(buckets.format("parts")), [(101,)])
+        self.assertEqual(self.sql_in(node, "later", buckets.format("plain")), [(101,)])
+
+    def move_while_stopped(self, node, moves):
+        self.cluster.end_agents(node)
+        self.cluster.stop_at_once(node)
+        for path, place in moves:
+            run("mv", path, place).expect(0)
+            run(*self.cluster.become_owner, "ln", "-s", place, path).expect(0)
+        self.cluster.start_agents(node)
+
+    def test_linked_data_directory_and_wal_stay_on_their_disks(self):
+        self.found()
+        self.complete()
+        places = {}
+        for node in self.cluster:
+            data, wal = (self.mount_memory(self.cluster.dir / f"{node.name}-{kind}") for kind in ("data", "wal"))
+            places[node] = data, wal
+            self.move_while_stopped(node, [(node.data / "pg_wal", wal / "15"), (node.data, data / "main")])
+            self.cluster.healthy()
+        self.complete()
+        self.settle()
+
+        self.to_17().expect(0)
+        self.settle()
+        self.upgrade("--finish").expect(0)
+        self.settle()
+        for node, (data, wal) in places.items():
+            self.assertEqual((node.data, (node.data / "pg_wal").resolve()), (data / "main-17", wal / "17"))
+            self.assertEqual([*data.glob("[!.]*"), *wal.iterdir()], [data / "main-17", wal / "17"])
+            self.assertFalse(os.path.lexists(node.dir / "data"))
+
+    def test_data_directory_that_is_a_mount_point(self):
+        node = self.cluster.add_node()
+        old = self.mount_memory(node.data)
+        self.alone(node)
+        self.assert_not_ready(f"{old} is a mount point", f"mount another one at {old}-17")
+
+        new = self.mount_memory(node.dir / "data-17")
+        self.to_17().expect(0)
+        self.settle()
+        self.upgrade("--finish").expect(0)
+        self.assertEqual((node.data, os.listdir(old)), (new, []))
+        until("the record is gone", lambda: not (node.state / "upgrade.json").exists())
+
+
+if __name__ == "__main__":
+    main()
