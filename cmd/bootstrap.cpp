@@ -107,7 +107,7 @@ Result<int> join(const std::string& host, const SetUpFlags& flags, const Options
     }
     const auto config = configuration_to_change(options, true);
     if (!config) return fail(config.error());
-    return change_members(*config, {.adds = *config->find(*config->local), .dry_run = flags.change.dry_run},
+    return change_members(*config, "join", {.adds = *config->find(*config->local), .dry_run = flags.change.dry_run},
                           flags.change, options);
 }
 

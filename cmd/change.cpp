@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include "commands/commands.hpp"
+#include "commands/preconditions.hpp"
 #include "exit.hpp"
 #include "options.hpp"
 #include "os/terminal.hpp"
@@ -55,6 +56,9 @@ void add_upstream(CLI::App& command, Change& change) {
 Result<int> settings(commands::SettingsRequest request, const ChangeOptions& flags, const Options& options) {
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
+    if (!request.changes.empty() || !request.resets.empty())
+        if (auto locked = flags.lock_cluster(*config, "settings"); !locked) return fail(locked.error());
+
     request.dry_run = flags.dry_run;
     request.progress = progress(options);
     request.agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
@@ -109,8 +113,9 @@ Result<int> tell_steps(const OperationReport& report, const Options& options) {
     return tell(commands::CommandResult{{}, {}, report.operation, report}, options);
 }
 
-Result<int> change_members(const config::Config& config, commands::MembersRequest request, const ChangeOptions& flags,
-                           const Options& options) {
+Result<int> change_members(const config::Config& config, const std::string& title, commands::MembersRequest request,
+                           const ChangeOptions& flags, const Options& options) {
+    if (auto locked = flags.lock_cluster(config, title); !locked) return fail(locked.error());
     request.progress = progress(options);
     request.agree = [&](const std::string& plan) -> Result<void> {
         if (flags.asks) return flags.confirm(options, plan);
@@ -128,6 +133,10 @@ Result<int> rebuild(const std::string& node, bool restarts, const ChangeOptions&
     if (!config) return fail(config.error());
     const auto name = node_named(node, *config);
     if (!name) return fail(name.error());
+    const auto title = (restarts ? "restart " : "rebuild ") + name->str();
+    if (auto locked = flags.lock_cluster(*config, title, commands::check_no_rebuild); !locked)
+        return fail(locked.error());
+
     commands::RebuildOptions wanted{*name, restarts, flags.dry_run, progress(options), {}};
     wanted.agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
     return tell(commands::rebuild(*config, wanted), options);

@@ -83,7 +83,7 @@ Result<int> edit_keys(KeyEdit edit, const std::vector<std::string>& arguments, c
     request.reconfigures = {
         fmt::format("{} {}", name_of(edit), fmt::join(arguments, " ")),
         [&](config::Members members) { return with_key_values(std::move(members), *values, *config); }};
-    return change_members(*config, std::move(request), flags, options);
+    return change_members(*config, "config set", std::move(request), flags, options);
 }
 
 Command add_key_edit(CLI::App* command, KeyEdit edit, const std::string& syntax, Options& options) {

@@ -78,6 +78,7 @@ Result<int> edit_hba(bool removes, const HbaArguments& arguments, const Options&
     commands::HbaRequest request{{removes, "", arguments.position}, arguments.flags.dry_run, progress(options)};
     for (const auto& word : arguments.words) request.edit.entry += word + " ";
     request.agree = [&](const std::string& plan) { return arguments.flags.confirm(options, plan); };
+    if (auto locked = arguments.flags.lock_cluster(*config, "hba"); !locked) return fail(locked.error());
     const auto report = commands::change_hba(*config, request);
     if (!report) return fail(report.error());
     return tell_steps(*report, options);

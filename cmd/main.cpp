@@ -65,6 +65,25 @@ std::string version_text() {
     return text;
 }
 
+// In the order of --help.
+std::vector<Command> add_commands(CLI::App& app, Options& options) {
+    using Add = Command (*)(CLI::App&, Options&);
+    std::vector<Command> commands;
+    const auto add_group = [&](const std::string& task, const std::vector<Add>& group) {
+        for (const auto add : group) commands.emplace_back(add(app, options)).app->group(task);
+    };
+
+    add_group("Set up the cluster", {add_init, add_join, add_witness, add_alter, add_remove, add_config});
+    add_group("Connect clients", {add_dsn, add_pooler, add_hba});
+    add_group("Monitor", {add_status, add_history, add_elect, add_probe, add_serve});
+    add_group("Plan work", {add_switchover, add_maintenance, add_pause, add_resume, add_restart, add_settings,
+                            add_upgrade, add_operation});
+    add_group("Repair", {add_rebuild, add_follow, add_demote, add_promote, add_sync_standby, add_recover});
+    add_group("Run the agent", {add_watch});
+    if (has_service_manager()) add_group("Run the agent", {add_service});
+    return commands;
+}
+
 int run(int argc, char** argv) {
     CLI::App app{"Automatic failover for PostgreSQL streaming replication", "pgcm"};
     app.set_version_flag("-V,--version", version_text, "Print the version and those of the libraries, and exit");
@@ -74,19 +93,7 @@ int run(int argc, char** argv) {
     app.footer("The options of pgcm --help are valid for every command. pgcm(1) explains the exit codes.");
     Options options;
     add_global_flags(app, options);
-    std::vector<Command> commands = {
-        add_init(app, options),     add_join(app, options),         add_alter(app, options),
-        add_remove(app, options),   add_rebuild(app, options),      add_restart(app, options),
-        add_settings(app, options), add_probe(app, options),        add_status(app, options),
-        add_elect(app, options),    add_promote(app, options),      add_demote(app, options),
-        add_follow(app, options),   add_switchover(app, options),   add_pause(app, options),
-        add_resume(app, options),   add_sync_standby(app, options), add_watch(app, options),
-        add_serve(app, options),    add_config(app, options),       add_history(app, options),
-        add_witness(app, options),  add_recover(app, options),      add_hba(app, options),
-        add_dsn(app, options),      add_pooler(app, options),       add_operation(app, options),
-        add_upgrade(app, options),
-    };
-    if (has_service_manager()) commands.push_back(add_service(app, options));
+    const auto commands = add_commands(app, options);
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {

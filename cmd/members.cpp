@@ -11,7 +11,8 @@ Result<int> alter(const std::string& node, const std::vector<std::string>& keys,
     if (!config) return fail(config.error());
     const auto name = NodeName::make(node);
     if (!name) return fail(name.error());
-    return change_members(*config, {.alters = {{*name, keys}}, .dry_run = flags.dry_run}, flags, options);
+    return change_members(*config, "alter " + name->str(), {.alters = {{*name, keys}}, .dry_run = flags.dry_run}, flags,
+                          options);
 }
 
 Result<int> alter_addresses(const std::vector<std::string>& addresses, const ChangeOptions& flags,
@@ -31,7 +32,8 @@ Result<int> remove(const std::string& node, const ChangeOptions& flags, const Op
     if (!config) return fail(config.error());
     const auto name = NodeName::make(node);
     if (!name) return fail(name.error());
-    return change_members(*config, {.removes = *name, .dry_run = flags.dry_run}, flags, options);
+    return change_members(*config, "remove " + name->str(), {.removes = *name, .dry_run = flags.dry_run}, flags,
+                          options);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <iostream>
 
+#include "commands/preconditions.hpp"
 #include "config/directory.hpp"
 #include "config/instance.hpp"
 #include "config/load.hpp"
@@ -98,12 +99,22 @@ Result<void> ChangeOptions::confirm(const Options& options, const std::string& p
     if (!at_terminal(Stream::input) || !at_terminal(Stream::errors))
         return fail(ErrorCode::usage, "cannot prompt for confirmation without a terminal",
                     "use --yes to confirm, or --dry-run to see the steps");
+    if (held_lock) held_lock->release();
     if (!options.quiet) std::cerr << plan << "\n";
     std::cerr << "Go on? [y/N] " << std::flush;
     std::string answer;
     std::getline(std::cin, answer);
-    if (answer == "y" || answer == "Y" || answer == "yes") return {};
+    if (answer == "y" || answer == "Y" || answer == "yes") return held_lock ? held_lock->acquire() : Result<void>{};
     return fail(ErrorCode::refused, "not confirmed; nothing was changed");
+}
+
+Result<void> ChangeOptions::lock_cluster(const config::Config& config, const std::string& title,
+                                         const commands::CommandLock::Precondition& also) const {
+    std::vector<commands::CommandLock::Precondition> preconditions{commands::check_no_operation,
+                                                                   commands::check_no_switchover};
+    if (also) preconditions.push_back(also);
+    held_lock = std::make_shared<commands::CommandLock>(config, title, std::move(preconditions));
+    return dry_run ? held_lock->check() : held_lock->acquire();
 }
 
 Result<NodeName> node_named(const std::string& text, const config::Config& config, const std::string& flag) {

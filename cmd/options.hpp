@@ -2,7 +2,7 @@
 // What every command takes, and how a command is made known to main.
 #include <CLI/CLI.hpp>
 
-#include "commands/commands.hpp"
+#include "commands/command_lock.hpp"
 #include "os/clock.hpp"
 #include "output/table.hpp"
 
@@ -48,6 +48,12 @@ struct ChangeOptions {
     void add_to(CLI::App& command, bool asks);
     // At a terminal shows the plan and asks; elsewhere --yes must be there. Error: usage or refused.
     Result<void> confirm(const Options& options, const std::string& plan) const;
+    // Keeps other commands from changing the cluster until this one ends, except while confirm() waits for an answer.
+    // Error: another command, a planned operation or a switchover is in progress, or `also` has failed.
+    Result<void> lock_cluster(const config::Config& config, const std::string& title,
+                              const commands::CommandLock::Precondition& also = {}) const;
+
+    mutable std::shared_ptr<commands::CommandLock> held_lock{};
 };
 
 using Run = std::function<Result<int>()>;  // the exit code
@@ -64,6 +70,7 @@ Command add_demote(CLI::App& app, Options& options);
 Command add_follow(CLI::App& app, Options& options);
 Command add_switchover(CLI::App& app, Options& options);
 Command add_pause(CLI::App& app, Options& options);
+Command add_maintenance(CLI::App& app, Options& options);
 Command add_resume(CLI::App& app, Options& options);
 Command add_sync_standby(CLI::App& app, Options& options);
 Command add_watch(CLI::App& app, Options& options);
@@ -99,8 +106,8 @@ Result<int> tell(const Result<commands::CommandResult>& answer, const Options& o
 Result<int> tell_steps(const OperationReport& report, const Options& options);
 // Re-clones the node, or restarts its server.
 Result<int> rebuild(const std::string& node, bool restarts, const ChangeOptions& flags, const Options& options);
-Result<int> change_members(const config::Config& config, commands::MembersRequest request, const ChangeOptions& flags,
-                           const Options& options);
+Result<int> change_members(const config::Config& config, const std::string& title, commands::MembersRequest request,
+                           const ChangeOptions& flags, const Options& options);
 
 struct WatchFlags {
     bool once = false, dry_run = false;

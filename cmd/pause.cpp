@@ -1,4 +1,4 @@
-// pause and resume: of automatic failover, or of one node.
+// pause, maintenance and resume: of automatic failover, or of one node.
 #include "commands/planned/plans.hpp"
 #include "config/values.hpp"
 #include "planned.hpp"
@@ -17,6 +17,8 @@ Result<int> pause_node(const config::Config& config, const PauseArguments& argum
     if (!node) return fail(node.error());
     if (!arguments.request.ends) {
         if (!config::is_utf8(arguments.request.why)) return fail(ErrorCode::usage, "--why is not UTF-8");
+        if (auto locked = arguments.flags.lock_cluster(config, "maintenance " + node->str()); !locked)
+            return fail(locked.error());
         commands::BlockingCluster cluster{config};
         const auto planned = plan_maintenance(cluster, *node, arguments.request.why);
         auto flags = arguments.flags;
@@ -26,6 +28,8 @@ Result<int> pause_node(const config::Config& config, const PauseArguments& argum
 
     commands::CommandResult resumed{{}, {}, "resume " + node->str(), {"resume", arguments.flags.dry_run, {}}};
     if (config.find(*node)->maintenance.empty()) return tell(resumed, options);
+    if (auto locked = arguments.flags.lock_cluster(config, "resume " + node->str()); !locked)
+        return fail(locked.error());
     const auto changed = commands::change_members(
         config,
         {.alters = {{*node, {"maintenance="}}}, .dry_run = arguments.flags.dry_run, .progress = progress(options)});
@@ -58,6 +62,9 @@ Result<int> pause(const PauseArguments& arguments, const Options& options) {
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
     if (arguments.node) return pause_node(*config, arguments, options);
+    if (!request.ends)
+        if (auto locked = arguments.flags.lock_cluster(*config, "pause"); !locked) return fail(locked.error());
+
     request.dry_run = arguments.flags.dry_run;
     auto result = commands::pause(*config, request);
     if (result && request.ends) add_remaining_maintenance(result->report, *config, options);
@@ -67,11 +74,20 @@ Result<int> pause(const PauseArguments& arguments, const Options& options) {
 }  // namespace
 
 Command add_pause(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("pause", "Pause automatic failover, or take one node out for maintenance");
+    auto* command = app.add_subcommand("pause", "Pause automatic failover on all nodes");
     auto arguments = std::make_shared<PauseArguments>();
-    command->add_option("node", arguments->node, "Only this node; failover stays on")->type_name("NODE");
+    command->add_option("node", arguments->node, "The same as pgcm maintenance NODE")->type_name("NODE");
     command->add_option("--why", arguments->request.why, "Reason, shown by pgcm status")->type_name("TEXT");
     command->add_option("--for", arguments->lasts, "End the pause after this time, e.g. 30m")->type_name("DURATION");
+    arguments->flags.add_to(*command, true);
+    return {command, [=, &options] { return pause(*arguments, options); }};
+}
+
+Command add_maintenance(CLI::App& app, Options& options) {
+    auto* command = app.add_subcommand("maintenance", "Take one node out of service while failover stays on");
+    auto arguments = std::make_shared<PauseArguments>();
+    command->add_option("node", arguments->node, "Node name")->type_name("NODE")->required();
+    command->add_option("--why", arguments->request.why, "Reason, shown by pgcm status")->type_name("TEXT");
     arguments->flags.add_to(*command, true);
     return {command, [=, &options] { return pause(*arguments, options); }};
 }

@@ -54,7 +54,7 @@ Result<int> change_pooler(bool adds, const PoolerArguments& arguments, const Opt
                         : commands::request_to_remove(*config, *name);
     if (!request) return fail(request.error());
     request->dry_run = arguments.flags.dry_run;
-    return change_members(*config, *request, arguments.flags, options);
+    return change_members(*config, "pooler", *request, arguments.flags, options);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 // restart: of one server, or of all in turn.
 #include "commands/planned/plans.hpp"
+#include "commands/preconditions.hpp"
 #include "planned.hpp"
 
 namespace pgcm::cmd {
@@ -19,6 +20,9 @@ Result<int> restart(const RestartArguments& arguments, const Options& options) {
 
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
+    if (auto locked = arguments.flags.lock_cluster(*config, "rolling restart", commands::check_no_rebuild); !locked)
+        return fail(locked.error());
+
     commands::BlockingCluster cluster{*config};
     return run_planned(cluster, plan_rolling_restart(cluster, arguments.pending), arguments.flags, options);
 }

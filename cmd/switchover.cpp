@@ -45,10 +45,12 @@ Result<int> switch_over(const SwitchoverArguments& arguments, const Options& opt
         if (options.timeout) return fail(ErrorCode::usage, "--timeout cannot be used with --at");
         const auto time = switchover_time(*arguments.at, options.clock.wall());
         if (!time) return fail(time.error());
+        if (auto locked = flags.lock_cluster(*config, "switchover"); !locked) return fail(locked.error());
         commands::BlockingCluster cluster{*config};
         return run_planned(cluster, plan_scheduled_switchover(cluster, switchover.to, *time), flags, options);
     }
 
+    if (auto locked = flags.lock_cluster(*config, "switchover"); !locked) return fail(locked.error());
     switchover.lasts = *lasts;
     switchover.dry_run = flags.dry_run;
     switchover.progress = progress(options);

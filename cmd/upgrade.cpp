@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include "commands/parameter.hpp"
+#include "commands/preconditions.hpp"
 #include "exit.hpp"
 #include "os/files.hpp"
 #include "planned.hpp"
@@ -63,7 +64,12 @@ Result<int> run_upgrade(const UpgradeArguments& arguments, const Options& option
     const upgrade::CommandOptions wanted{arguments.flags.dry_run, progress(options), agree, !arguments.never_links};
     if (arguments.checks) return check_upgrade(*config, *target, wanted, options);
 
+    // During an upgrade, --rollback and --abandon go to the local worker.
+    const bool goes_to_worker =
         arguments.abandons || (arguments.rolls_back && upgrade::is_worker_needed(config->state_dir));
+    if (!goes_to_worker)
+        if (auto locked = arguments.flags.lock_cluster(*config, "upgrade", commands::check_no_rebuild); !locked)
+            return fail(locked.error());
 
     const auto operation = arguments.abandons     ? upgrade::abandon_upgrade(*config, arguments.rolls_back, wanted)
                            : arguments.rolls_back ? upgrade::roll_back(*config, wanted)

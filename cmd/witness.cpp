@@ -18,12 +18,15 @@ Result<int> change_witness(bool adds, const WitnessArguments& arguments, const O
 
     auto flags = arguments.flags;
     flags.asks = !adds;
-    if (!adds) return change_members(*config, {.removes_witness = *name, .dry_run = flags.dry_run}, flags, options);
+    if (!adds)
+        return change_members(*config, "witness remove", {.removes_witness = *name, .dry_run = flags.dry_run}, flags,
+                              options);
 
     auto conninfo = postgres::Conninfo::parse(arguments.conninfo);
     if (!conninfo) return fail(conninfo.error());
     if (const auto user = config->nodes.front().conninfo.get("user")) conninfo->set_default("user", *user);
-    return change_members(*config, {.adds_witness = {{*name, *conninfo}}, .dry_run = flags.dry_run}, flags, options);
+    return change_members(*config, "witness add", {.adds_witness = {{*name, *conninfo}}, .dry_run = flags.dry_run},
+                          flags, options);
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ _pgcm_files() {
 }
 
 _pgcm() {
-    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover pause resume sync-standby watch serve config history witness recover hba dsn pooler operation upgrade"
+    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover maintenance pause resume sync-standby watch serve config history witness recover hba dsn pooler operation upgrade"
     local global="-c --config -I --instance --json --table -v --verbose -q --quiet --color --timeout -h --help -V --version"
     local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} command='' part='' config='' word i flags=''
     COMPREPLY=()
@@ -91,6 +91,7 @@ _pgcm() {
             demote) flags="--to --method -n --dry-run -y --yes" ;;
             follow) flags="--to -n --dry-run" ;;
             switchover) flags="--to --at --cancel -n --dry-run -y --yes" ;;
+            maintenance) flags="--why -n --dry-run -y --yes" ;;
             pause) flags="--why --for -n --dry-run -y --yes" ;;
             resume) flags="-n --dry-run" ;;
             sync-standby) flags="-n --dry-run" ;;
@@ -99,7 +100,7 @@ _pgcm() {
             history) flags="--since --timeline --local --explain --story --export --journal" ;;
             dsn) flags="--format --readers --pooler --via --tcp-timeout --dbname --user" ;;
             operation) flags="--wait --cancel -n --dry-run" ;;
-            upgrade) flags="--to --check --bin-dir --set --rollback --finish --abandon -n --dry-run -y --yes" ;;
+            upgrade) flags="--to --check --bin-dir --set --no-link --rollback --finish --abandon -n --dry-run -y --yes" ;;
         esac
         case "$command $part" in
             'config check') flags="--offline" ;;
@@ -116,7 +117,7 @@ _pgcm() {
 
     case $command in
         '') _pgcm_offer "$cur" < <(printf '%s\n' $commands) ;;
-        alter | pause | resume) [[ -z $part ]] && _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
+        alter | maintenance | pause | resume) [[ -z $part ]] && _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
         remove | rebuild | restart) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
         probe) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config" nodes poolers) ;;
         hba) [[ -z $part ]] && _pgcm_offer "$cur" < <(printf '%s\n' list add remove) ;;

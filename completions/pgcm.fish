@@ -93,7 +93,8 @@ complete -c pgcm -n __pgcm_needs_command -a promote -d 'Promote the local standb
 complete -c pgcm -n __pgcm_needs_command -a demote -d 'Turn the local server into a standby of the primary'
 complete -c pgcm -n __pgcm_needs_command -a follow -d 'Point the local standby at the primary'
 complete -c pgcm -n __pgcm_needs_command -a switchover -d 'Switch the primary role to a standby without data loss'
-complete -c pgcm -n __pgcm_needs_command -a pause -d 'Pause automatic failover, or take one node out for maintenance'
+complete -c pgcm -n __pgcm_needs_command -a pause -d 'Pause automatic failover on all nodes'
+complete -c pgcm -n __pgcm_needs_command -a maintenance -d 'Take one node out of service while failover stays on'
 complete -c pgcm -n __pgcm_needs_command -a resume -d 'Resume automatic failover, or end the maintenance of a node'
 complete -c pgcm -n __pgcm_needs_command -a sync-standby -d 'Compute synchronous_standby_names and set it'
 complete -c pgcm -n __pgcm_needs_command -a watch -d 'Run the failover agent for the local node'
@@ -124,7 +125,7 @@ complete -c pgcm -n '__pgcm_at init' -l restart -d 'Restart the server if needed
 complete -c pgcm -n '__pgcm_at settings' -l reset -x -d 'Remove a parameter'
 complete -c pgcm -n '__pgcm_at settings' -l restart -d 'Follow with a rolling restart if a parameter requires it'
 complete -c pgcm -n '__pgcm_at alter; or __pgcm_at remove; or __pgcm_at rebuild; or __pgcm_at restart' -a '(__pgcm_nodes)' -d Node
-complete -c pgcm -n '__pgcm_needs_part pause; or __pgcm_needs_part resume' -a '(__pgcm_nodes)' -d Node
+complete -c pgcm -n '__pgcm_needs_part maintenance; or __pgcm_needs_part pause; or __pgcm_needs_part resume' -a '(__pgcm_nodes)' -d Node
 complete -c pgcm -n '__pgcm_at restart' -l rolling -d 'Restart each standby, then switch over'
 complete -c pgcm -n '__pgcm_at restart' -l pending -d 'Only the servers with a changed setting or a new binary'
 complete -c pgcm -n '__pgcm_at probe' -a '(__pgcm_nodes nodes poolers)' -d 'Node or witness'
@@ -150,7 +151,7 @@ complete -c pgcm -n '__pgcm_at demote' -l method -x -a 'auto rewind basebackup p
 complete -c pgcm -n '__pgcm_at switchover' -l to -x -a '(__pgcm_nodes)' -d 'The standby to promote'
 complete -c pgcm -n '__pgcm_at switchover' -l at -x -d 'Schedule it, e.g. 02:00 (UTC) or 30m'
 complete -c pgcm -n '__pgcm_at switchover' -l cancel -d 'Cancel the scheduled switchover'
-complete -c pgcm -n '__pgcm_at pause' -l why -x -d 'Reason, shown by pgcm status'
+complete -c pgcm -n '__pgcm_at pause; or __pgcm_at maintenance' -l why -x -d 'Reason, shown by pgcm status'
 complete -c pgcm -n '__pgcm_at pause' -l for -x -d 'End the pause after this time'
 complete -c pgcm -n '__pgcm_at dsn' -l format -x -a 'libpq uri jdbc asyncpg' -d 'Syntax of the connection string'
 complete -c pgcm -n '__pgcm_at dsn' -l readers -d 'For read-only clients, which prefer a standby'
@@ -165,13 +166,14 @@ complete -c pgcm -n '__pgcm_at upgrade' -l to -x -d 'The new major version'
 complete -c pgcm -n '__pgcm_at upgrade' -l check -d 'Only report whether each node is ready'
 complete -c pgcm -n '__pgcm_at upgrade' -l bin-dir -x -a '(__fish_complete_directories)' -d "The new version's programs on every node"
 complete -c pgcm -n '__pgcm_at upgrade' -l set -x -d 'A setting for the new version; may be repeated'
+complete -c pgcm -n '__pgcm_at upgrade' -l no-link -d 'Never use hard links: each node keeps its old data'
 complete -c pgcm -n '__pgcm_at upgrade' -l rollback -d 'Return to the old copy, and lose the writes since the upgrade'
 complete -c pgcm -n '__pgcm_at upgrade' -l finish -d 'Delete the unused copy on all nodes'
 complete -c pgcm -n '__pgcm_at upgrade' -l abandon -d 'Leave an upgrade whose primary is lost'
-for command in init remove rebuild restart settings promote demote switchover pause recover upgrade 'config monitor' 'witness remove' 'hba add' 'hba remove'
+for command in init remove rebuild restart settings promote demote switchover maintenance pause recover upgrade 'config monitor' 'witness remove' 'hba add' 'hba remove'
     complete -c pgcm -n "__pgcm_at $command" -s y -l yes -d 'Do not prompt for confirmation'
 end
-for command in init join alter remove rebuild restart settings promote demote follow switchover pause resume sync-standby watch \
+for command in init join alter remove rebuild restart settings promote demote follow switchover maintenance pause resume sync-standby watch \
     recover operation upgrade 'config set' 'config unset' 'config monitor' 'config pgbouncer' 'witness add' 'witness remove' 'hba add' \
     'hba remove' 'pooler add' 'pooler remove'
     complete -c pgcm -n "__pgcm_at $command" -s n -l dry-run -d 'Show what would be done, without changing anything'

@@ -16,6 +16,7 @@
 #include "model/agent_status.hpp"
 #include "os/files.hpp"
 #include "os/service_manager.hpp"
+#include "postgres/protocol.hpp"
 #include "postgres/role_settings.hpp"
 
 namespace pgcm::agent {
@@ -217,7 +218,7 @@ void Agent::start_planned_operation(const View& view) {
     if (around_.workers == nullptr || !accepts_as(Role::primary, *local) || !local->planned) return;
 
     const bool is_due = view.taken_at >= local->planned->not_before.value_or(WallTime{});
-    if (is_due && !has_session(*local, std::string{worker_session})) around_.workers->start_operation();
+    if (is_due && !has_session(*local, std::string{postgres::worker_session})) around_.workers->start_operation();
 }
 
 // Asked again after a while, where it brought nothing.

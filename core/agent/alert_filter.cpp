@@ -1,6 +1,7 @@
 #include "agent/alert_filter.hpp"
 
 #include "failover/alerts.hpp"
+#include "model/request_expiry.hpp"
 
 namespace pgcm::agent {
 
@@ -10,7 +11,7 @@ void AlertFilter::track_planned_work(const View& view) {
 
     for (const auto& node : view.nodes) {
         if (node.switchover && stands(*node.switchover, view)) planned_ = {node.switchover->from, true, view.at};
-        if (node.rebuild && node.role == Role::primary)
+        if (node.rebuild && node.role == Role::primary && stands(*node.rebuild, view))
             planned_ = {node.rebuild->node, node.rebuild->node == node.node, view.at};
     }
     // From here on, a missing primary is a new failure.

@@ -249,10 +249,15 @@ class LocalExecutor final : public ActionExecutor {
                                       "requested by the operator",
                                       local_node_.rebuild_lock(lease.spares_vote),
                                       copied_standby(view)};
+        // This session shows that the work has begun, also with a method that does not connect to the primary.
+        server::ServerConnection primary{co_await asio::this_coro::executor, resolver_,
+                                         reach(to).set("application_name", clone_session(site.node)), to.str(),
+                                         site.command_timeout};
+        if (!dry_run_) (void)co_await primary.ask("SELECT 1");
+
         auto report = told(co_await server::rejoin(site, std::move(request)));
         if (dry_run_ || (!report && report.error().code == ErrorCode::interrupted)) co_return report;
-        server::ServerConnection primary{co_await asio::this_coro::executor, resolver_, reach(to), to.str(),
-                                         site.command_timeout};
+        primary.session().close();  // it may have been lost during the clone
         const auto kept = co_await server::keep_role_setting(primary, postgres::rebuild_setting, "");
         if (report && !kept) co_return fail(kept.error());
         co_return report;

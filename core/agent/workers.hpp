@@ -14,8 +14,6 @@ namespace pgcm::agent {
 inline constexpr std::string_view operation_worker_command = "internal-operation",
                                   upgrade_worker_command = "internal-upgrade",
                                   upgrade_order_command = "internal-upgrade-order";
-// The application_name of a worker on the primary.
-inline constexpr std::string_view worker_session = "pgcm-operation";
 
 // Files of the state directory by which the upgrade worker instructs the agent, also across a reboot.
 struct UpgradeMarkers {

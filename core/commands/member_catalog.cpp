@@ -5,15 +5,13 @@
 #include <boost/asio/experimental/awaitable_operators.hpp>
 #include <boost/asio/this_coro.hpp>
 
-#include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
 
 namespace pgcm::commands {
 
 asio::awaitable<Result<void>> lock_membership(server::ServerConnection& primary, std::string cluster) {
-    constexpr int members_object = 2;
-    std::string sql = fmt::format("SELECT pg_catalog.pg_try_advisory_lock({}, {})",
-                                  postgres::lock_keys(cluster).turn_class, members_object);
+    std::string sql =
+        "SELECT pg_catalog.pg_try_advisory_lock" + postgres::lock_arguments(cluster, postgres::TurnLock::membership);
     const auto taken = co_await primary.get("lock the membership on", std::move(sql));
     if (!taken) co_return fail(taken.error());
     if (taken->single() == "t") co_return Result<void>{};

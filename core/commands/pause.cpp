@@ -97,9 +97,6 @@ class PauseCommand {
             tell(StepState::skipped, what, "it is paused already " + words_of(*now));
             co_return answer_;
         }
-        if (!request_.ends && primary.switchover && stands(*primary.switchover, answer_.view))
-            co_return fail(ErrorCode::refused, "a switchover to " + primary.switchover->to.str() + " is under way",
-                           "retry when it has finished");
         const auto pause = request_.ends ? *now : wanted();
         if (!request_.dry_run) {
             server::ServerConnection peer{co_await asio::this_coro::executor, observer_.resolver(),

@@ -20,7 +20,6 @@
 #include "failover/sync_names.hpp"
 #include "monitor/observer.hpp"
 #include "os/lock.hpp"
-#include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
 
@@ -127,9 +126,8 @@ class RecoverCommand {
 
     // Two survivors with the same WAL may both qualify, and hosts may have returned while the operator read the plan.
     Task lock_survivors() {
-        constexpr int recovery_object = 9;  // unique in this class of locks
-        const auto sql = fmt::format("SELECT pg_catalog.pg_try_advisory_lock({}, {})",
-                                     postgres::lock_keys(config_.cluster).turn_class, recovery_object);
+        const auto sql = "SELECT pg_catalog.pg_try_advisory_lock" +
+                         postgres::lock_arguments(config_.cluster, postgres::TurnLock::recovery);
         for (const auto& node : next_.summary.plan.survivors) {
             auto& survivor = locked_survivors_.emplace_back(
                 io_.get_executor(), resolver_, config_.reach(*config_.find(node)), node.str(), config_.command_timeout);

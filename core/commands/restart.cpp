@@ -7,6 +7,8 @@
 #include <boost/asio/this_coro.hpp>
 
 #include "commands/cluster_wait.hpp"
+#include "commands/preconditions.hpp"
+#include "model/request_expiry.hpp"
 #include "monitor/observer.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
@@ -40,13 +42,15 @@ asio::awaitable<Result<void>> wait_for_votes(const config::Config& config, NodeN
 }
 
 // The primary stores one request at a time.
-asio::awaitable<Result<void>> wait_for_other_request(server::ServerConnection& primary, milliseconds timeout) {
+asio::awaitable<Result<void>> wait_for_other_request(server::ServerConnection& primary, const View& view,
+                                                     milliseconds timeout) {
     const SystemClock clock;
     for (const auto deadline = clock.now() + timeout; clock.now() < deadline;) {
         std::string sql = postgres::read_setting(postgres::rebuild_setting);
         const auto request = co_await primary.get("read the pending request on", std::move(sql));
         if (!request) co_return fail(request.error());
-        if (!postgres::parse_rebuild(request->single().value_or(""))) co_return Result<void>{};
+        const auto other = postgres::parse_rebuild(request->single().value_or(""));
+        if (!other || !stands(*other, view)) co_return Result<void>{};
         co_await server::pause_for(restart_poll_interval);
     }
     co_return fail(ErrorCode::busy, "another rebuild or restart is in progress", "retry when it has finished");
@@ -72,19 +76,11 @@ std::ptrdiff_t streaming_standbys(const View& view) {
 }  // namespace
 
 Result<NodeName> primary_for_restart(const View& view, const NodeName& node) {
-    const auto serving = primaries(view, cluster_system(view));
-    if (serving.size() > 1) return many_primaries();
-    if (serving.empty()) return no_primary(view);
-
-    const auto operation = "cannot restart " + node.str();
-    if (const auto pause = pause_of(view); pause && holds(*pause, view))
-        return fail(ErrorCode::refused, operation + ": the cluster is paused (paused)", "pgcm resume");
-    // An agent may not have reconnected yet to a server that was just restarted.
-    const auto has_agent = [&](const Observation* server) { return has_session(*server, agent_session(node)); };
-    if (std::ranges::none_of(view.servers(), has_agent))
-        return fail(ErrorCode::refused, operation + ": its agent is not running (agent_missing)",
-                    "on its host: sudo systemctl start pgcm-watch");
-    return serving.front()->node;
+    const auto primary = require_primary(view);
+    if (!primary) return fail(primary.error());
+    auto ready = check_agent_can_act(view, node);
+    if (!ready) ready.error().what.insert(0, "cannot restart " + node.str() + ": ");
+    return ready.map([&] { return (*primary)->node; });
 }
 
 asio::awaitable<Result<void>> restart_server(const config::Config& config, postgres::Resolver& resolver, NodeName node,
@@ -106,7 +102,7 @@ asio::awaitable<Result<void>> restart_server(const config::Config& config, postg
 
     server::ServerConnection requests{executor, resolver, config.reach(*config.find(primary)), primary.str(),
                                       config.command_timeout};
-    auto ready = co_await wait_for_other_request(requests, config.command_timeout);
+    auto ready = co_await wait_for_other_request(requests, cluster_before, config.command_timeout);
     // The agent of a standby checks the votes itself.
     if (ready && node == primary) ready = co_await wait_for_votes(config, primary);
     if (!ready) co_return ready;

@@ -24,26 +24,37 @@ Step step_of(std::string name, std::string what, StepState state, std::string de
 asio::awaitable<Result<void>> restart_server(const config::Config& config, postgres::Resolver& resolver, NodeName node,
                                              NodeName primary);
 
-// Does one step of a command: it is told as it begins and ends, and is in the report then. A dry run only names it.
+// Times one step of a command, reports it as it begins and ends, and adds it to the report.
+class StepRunner {
+  public:
+    // The references outlive it.
+    StepRunner(OperationReport& report, const Progress& progress, std::string name, std::string what);
+
+    // Returns false in a dry run, which only names the step.
+    bool begin();
+    Result<void> end(Result<void> outcome);
+
+  private:
+    void publish(StepState state, std::string detail);
+
+    OperationReport& report_;
+    const Progress& progress_;
+    std::string name_, what_;
+    SystemClock clock_;
+    BootTime began_ = clock_.now();
+};
+
 template <class Work>
 asio::awaitable<Result<void>> run_step(OperationReport& report, const Progress& progress, std::string name,
                                        std::string what, Work work) {
-    const SystemClock clock;
-    const auto began = clock.now();
-    const auto tell = [&](StepState state, std::string detail) {
-        auto told = step_of(name, what, state, std::move(detail), to_ms(clock.now() - began));
-        if (progress) progress(told);
-        if (state != StepState::running) report.steps.push_back(std::move(told));
-    };
-    if (report.dry_run) {
-        tell(StepState::planned, "");
-        co_return Result<void>{};
-    }
-    tell(StepState::running, "");
+    StepRunner step{report, progress, std::move(name), std::move(what)};
+    if (!step.begin()) co_return Result<void>{};
     Result<void> done = co_await work();
-    tell(done ? StepState::done : StepState::failed, done ? "" : done.error().what);
-    co_return done;
+    co_return step.end(std::move(done));
 }
+
+Result<void> run_blocking_step(OperationReport& report, const Progress& progress, std::string name, std::string what,
+                               const std::function<Result<void>()>& work);
 
 // Refused, for a command that needs one primary.
 tl::unexpected<Error> many_primaries();

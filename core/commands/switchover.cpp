@@ -6,6 +6,7 @@
 #include "agent/local_node.hpp"
 #include "agent/state_store.hpp"
 #include "commands/cluster_wait.hpp"
+#include "commands/preconditions.hpp"
 #include "commands/shared.hpp"
 #include "failover/alerts.hpp"
 #include "failover/manual_checks.hpp"
@@ -14,7 +15,6 @@
 #include "os/clock.hpp"
 #include "output/units.hpp"
 #include "output/words.hpp"
-#include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/prepare_switchover.hpp"
 #include "server/server_connection.hpp"
@@ -27,8 +27,6 @@ constexpr auto look_interval = 5ms;
 constexpr auto outage_interval = 20ms;
 // A server that hangs is not waited for while the other one may answer. Round trips are added to this.
 constexpr milliseconds shortest_patience = 500ms;
-// Beside those of postgres::lock_keys(): who asks for a switchover.
-constexpr int switchover_object = 3;
 
 class SwitchoverCommand {
   public:
@@ -128,10 +126,9 @@ class SwitchoverCommand {
 
     Result<void> choose() {
         const auto& view = answer_.view;
-        const auto serving = primaries(view, cluster_system(view));
-        if (serving.empty()) return no_primary(view, "`pgcm elect` shows which standby can be promoted");
-        if (serving.size() > 1) return many_primaries();
-        from_ = serving.front()->node;
+        const auto primary = require_primary(view, "`pgcm elect` shows which standby can be promoted");
+        if (!primary) return fail(primary.error());
+        from_ = (*primary)->node;
         const auto state = config_.local ? agent::load_state(config_.state_dir, boot_id()).state : State{};
         auto to = options_.to ? options_.to : failover::switchover_target(view, state, config_.policy);
         if (!to) return no_target(state);
@@ -142,13 +139,9 @@ class SwitchoverCommand {
             return fail(ErrorCode::refused, answer_.action + ": " + told(against), "name a standby with --to NODE");
         if (!against.empty()) return refusal(answer_.action, against);
         const auto now = std::chrono::floor<milliseconds>(clock_.wall());
-        request_ = {agent::promotion_id(), from_, to_, *serving.front()->timeline, user_and_host(), now,
+        request_ = {agent::promotion_id(), from_, to_, *(*primary)->timeline, user_and_host(), now,
                     now + options_.lasts,  {}};
-        if (const auto& other = serving.front()->switchover; other && stands(*other, view))
-            return fail(ErrorCode::refused,
-                        "a switchover to " + other->to.str() + " is under way, asked by " + other->by,
-                        "retry when it has finished");
-        return {};
+        return check_no_switchover(view);
     }
 
     void tell(StepState state, const std::string& name, const std::string& what, std::string detail) {
@@ -198,8 +191,8 @@ class SwitchoverCommand {
         auto old = peer(from_, patience_), fresh = peer(to_, patience_);
         co_await ping_both(old, fresh);
         // Of two that have looked at the same moment, the second would take the first one's request away.
-        std::string lock = fmt::format("SELECT pg_catalog.pg_try_advisory_lock({}, {})",
-                                       postgres::lock_keys(config_.cluster).turn_class, switchover_object);
+        std::string lock = "SELECT pg_catalog.pg_try_advisory_lock" +
+                           postgres::lock_arguments(config_.cluster, postgres::TurnLock::switchover);
         const auto alone = co_await writer.get("lock the request on", std::move(lock));
         if (!alone) co_return fail(alone.error());
         if (alone->single() != "t")

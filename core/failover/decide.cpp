@@ -8,6 +8,7 @@
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
+#include "model/request_expiry.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -75,7 +76,7 @@ bool answers_rebuild(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     if (serving.size() != 1 || !policy.managed) return false;
     const auto& asked = serving.front()->rebuild;
-    if (!asked || asked->node != local.node) return false;
+    if (!asked || asked->node != local.node || !stands(*asked, view)) return false;
     const bool stopped = view.host && view.host->process == Process::stopped;
     const bool fits = asked->restarts ? local.reach == Reach::accepting : accepts_as(Role::standby, local) || stopped;
     if (!fits) return false;

@@ -164,7 +164,7 @@ class Completions(unittest.TestCase):
         expected = {f"pgcm -c c.toml {name} ": told.PARTS[name] for name in told.COMMANDS}
         expected |= {f"pgcm -c c.toml {name} {part} v": [] for name, part in told.OWN_OF_PARTS}
         expected |= {f"pgcm -c c.toml {name} ": NODES
-                     for name in ("alter", "pause", "probe", "rebuild", "remove", "restart", "resume")}
+                     for name in ("alter", "maintenance", "pause", "probe", "rebuild", "remove", "restart", "resume")}
         expected |= {f"pgcm -c c.toml config {part} v": ["view.json"] for part in ("import", "monitor")}
         self.check(expected)
 

@@ -42,6 +42,7 @@ FIGURES = {
         ("commands/fleet.cpp", "clusters_per_batch", "Up to {} clusters"),
         ("commands/fleet.cpp", "status_probe_timeout", "{} ms to answer"),
     ],
+    "pgcm-rebuild.1": [("model/request_expiry.hpp", "request_lifetime", "within {} minutes")],
     "pgcm-switchover.1": [
         ("failover/manual_checks.cpp", "largest_lag", "is more than {} MB behind"),
         ("commands/planned/worker.cpp", "longest_delay", "within {} minutes"),

@@ -52,7 +52,9 @@ def help_of(*command):
 
 def parts_of(*command):
     """The commands below this one."""
-    return re.findall(r"^  (\S+)", section(help_of(*command), "Subcommands"), re.M)
+    text = help_of(*command)
+    groups = [title for title in re.findall(r"^(\S.*):$", text, re.M) if title not in ("Options", "Positionals")]
+    return [name for title in groups for name in re.findall(r"^  (\S+)", section(text, title), re.M)]
 
 
 def flags_in_help(*command):

@@ -53,6 +53,7 @@ set(group planned)
 pgcm_planned_test(client_configuration root client_configuration)
 pgcm_planned_test(pooler root pooler)
 pgcm_planned_test(planned root planned)
+pgcm_planned_test(command_pairs root command_pairs)
 pgcm_planned_test(planned_hosts hosts planned_hosts Routine)
 pgcm_planned_test(manual_planned hosts manual_planned)
 

@@ -119,7 +119,7 @@ class Maintenance(PlannedWork):
         self.assertIn("--yes", self.pgcm("pause", paused.name, code=2).err)
         self.assertIs(self.cluster.primary(), paused)
         with Pgbench(self.cluster, self.pooler.dsn) as bench:
-            self.pgcm("pause", paused.name, "--why", "it's a \"disk\"", "--yes")
+            self.pgcm("maintenance", paused.name, "--why", "it's a \"disk\"", "--yes")
             primary = self.cluster.healthy()
             (other,) = set(self.cluster) - {primary, paused}
             until("commits do without it", lambda: self.synchronous(primary) == [other.name])

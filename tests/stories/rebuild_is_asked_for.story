@@ -10,6 +10,10 @@ at 2s ask b
 at 10s a rebuild=none
 at 10s b standby 0/5000 follows a
 at 11s ask b
+# The request was made at 0s, and expires.
+at 899s a rebuild=c
+at 899s ask c
+at 900s ask c
 ----
 at 0s ask b: rejoin a 'asked'
     rebuild_asked  b  by alice

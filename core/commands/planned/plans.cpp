@@ -143,7 +143,7 @@ Result<PlannedOperation> plan_maintenance(BlockingCluster& cluster, const NodeNa
     const auto primary = primary_that_can_operate(cluster);
     if (!primary) return fail(primary.error());
     if (const auto obstacle = failover::against_maintenance(cluster.view(), policy, node); !obstacle.empty())
-        return fail(ErrorCode::refused, fmt::format("cannot pause {}: {}", node.str(), obstacle),
+        return fail(ErrorCode::refused, fmt::format("cannot take {} out for maintenance: {}", node.str(), obstacle),
                     "start or resume the other nodes first; see `pgcm status`");
     if (const auto storable = config::members_of(cluster.config(), {}); !storable) return fail(storable.error());
 

@@ -3,17 +3,12 @@
 #include <fmt/format.h>
 
 #include "agent/journal_writer.hpp"
+#include "commands/preconditions.hpp"
 #include "failover/membership/change_checks.hpp"
-#include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
 
 namespace pgcm::commands {
 namespace {
-
-tl::unexpected<Error> other_operation(const std::string& title, const std::string& by) {
-    return fail(ErrorCode::busy, fmt::format("another operation is planned or in progress: {}, by {}", title, by),
-                "pgcm operation --wait, or pgcm operation --cancel");
-}
 
 // All settings of a role are one row of the catalog, and a concurrent update of it fails.
 Result<void> write_operation(BlockingCluster& cluster, const NodeName& primary, const PlannedOperation& operation) {
@@ -39,8 +34,7 @@ Result<StoredOperation> read_operation(BlockingCluster& cluster, const NodeName&
 
 Result<StoredOperation> change_operation(BlockingCluster& cluster, const NodeName& primary,
                                          const std::function<Result<void>(StoredOperation&)>& change) {
-    constexpr int record_object = 10;  // unique in this class of locks
-    const auto key = fmt::format("({}, {})", postgres::lock_keys(cluster.config().cluster).turn_class, record_object);
+    const auto key = postgres::lock_arguments(cluster.config().cluster, postgres::TurnLock::operation_record);
     if (const auto locked = cluster.query(primary, "SELECT pg_catalog.pg_advisory_lock" + key); !locked)
         return fail(locked.error());
 
@@ -82,12 +76,7 @@ Result<void> check_agents_can_operate(BlockingCluster& cluster) {
     const auto& view = cluster.view();
     const auto& primary = *view.find(cluster.primary().value());
     if (primary.planned) return other_operation(primary.planned->title, primary.planned->by);
-    if (const auto pause = pause_of(view); pause && holds(*pause, view))
-        return fail(ErrorCode::refused, "the cluster is paused (paused)", "pgcm resume");
-    if (!has_session(primary, agent_session(primary.node)))
-        return fail(ErrorCode::refused, "the agent of " + primary.node.str() + " is not running (agent_missing)",
-                    "on its host: sudo systemctl start pgcm-watch");
-    return {};
+    return check_agent_can_act(view, primary.node);
 }
 
 void record_in_history(const config::Config& config, const PlannedOperation& operation, const PlannedStep& step) {

@@ -3,13 +3,16 @@
 #include <fmt/format.h>
 
 #include "agent/workers.hpp"
+#include "commands/command_lock.hpp"
 #include "commands/planned/store.hpp"
+#include "commands/preconditions.hpp"
 #include "commands/restart.hpp"
 #include "config/load.hpp"
 #include "failover/manual_checks.hpp"
+#include "model/request_expiry.hpp"
 #include "os/files.hpp"
 #include "output/units.hpp"
-#include "postgres/lock_keys.hpp"
+#include "postgres/protocol.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -20,13 +23,19 @@ constexpr milliseconds stop_delay = 3s;
 
 class OperationWorker {
   public:
-    explicit OperationWorker(config::Config config) : cluster_(std::move(config), agent::worker_session) {}
+    explicit OperationWorker(config::Config config) : cluster_(std::move(config), postgres::worker_session) {}
 
     // Returns whether there may be another step for this process.
     Result<bool> run_next_step() {
         const auto primary = find_primary();
         auto is_alone = primary.and_then([this](const NodeName& node) { return take_lock(node); });
         if (!is_alone || !*is_alone) return is_alone;
+
+        // An operation that begins at once is covered by the lock of its command.
+        const auto& planned = cluster_.view().find(*primary)->planned;
+        const bool begins_on_schedule = planned && planned->not_before && planned->step.empty();
+        CommandLock lock{config(), "scheduled operation", {}};
+        if (begins_on_schedule && !lock.acquire()) return false;
 
         auto stored =
             change_operation(cluster_, *primary, [this](StoredOperation& found) { return begin_step(found); });
@@ -53,9 +62,8 @@ class OperationWorker {
 
     // After a switchover, the agent of the new primary may have started a worker of its own.
     Result<bool> take_lock(const NodeName& primary) {
-        constexpr int worker_object = 11;  // unique in this class of locks
-        const auto sql = fmt::format("SELECT pg_catalog.pg_try_advisory_lock({}, {})",
-                                     postgres::lock_keys(config().cluster).turn_class, worker_object);
+        const auto sql = "SELECT pg_catalog.pg_try_advisory_lock" +
+                         postgres::lock_arguments(config().cluster, postgres::TurnLock::operation_worker);
         return cluster_.query(primary, sql).map([](const postgres::Table& taken) { return taken.single() == "t"; });
     }
 
@@ -122,9 +130,10 @@ class OperationWorker {
         cluster_.wait_until(config().command_timeout, [this](const View& view) {
             const auto name = cluster_.primary();
             const auto* primary = name ? view.find(*name) : nullptr;
-            if (primary == nullptr || (primary->rebuild && primary->rebuild->restarts)) return false;
-            const auto& request = primary->switchover;
-            return !request || request->timeline != primary->timeline || !stands(*request, view);
+            if (primary == nullptr) return false;
+            const auto& request = primary->rebuild;
+            const bool is_restarting = request && request->restarts && stands(*request, view);
+            return !is_restarting && check_no_switchover(view).has_value();
         });
     }
 
