@@ -7,10 +7,12 @@
 #include <cstdlib>
 
 #include "agent/admin/key.hpp"
+#include "commands/cluster_wait.hpp"
 #include "commands/deferred_settings.hpp"
 #include "commands/node_settings.hpp"
 #include "commands/planned/follow.hpp"
 #include "commands/planned/plans.hpp"
+#include "commands/preconditions.hpp"
 #include "commands/restart.hpp"
 #include "monitor/observer.hpp"
 
@@ -293,8 +295,63 @@ class SettingsCommand {
         if (done && !defer_sql_.empty())
             done =
                 co_await step("store", "store the changes in the cluster" + deferral_text(), [&] { return store(); });
-        if (!done) co_await roll_back(sequence, done.error());
+        if (done) co_return done;
+
+        const bool is_primary_lost = !interrupted_ && co_await was_primary_replaced();
+        if (is_primary_lost) co_return co_await complete_without_primary(sequence);
+        co_await roll_back(sequence, done.error());
         co_return done;
+    }
+
+    // Its host has failed, so the new values are not the cause. Waits for the failover.
+    asio::awaitable<bool> was_primary_replaced() {
+        constexpr milliseconds failover_timeout = 20s;
+        const auto& former = result_.nodes.front();
+        if (request_.dry_run || result_.nodes.size() == 1) co_return false;
+        // A value that prevents new logins must be rolled back at once, by the session that is still open.
+        if (const auto answer = co_await at(former).read(); answer) co_return false;
+
+        bool is_replaced = false;
+        const std::function is_decided = [&](const View& view) {
+            const auto has_agent = [&](const Observation* server) {
+                return has_session(*server, agent_session(former));
+            };
+            const bool is_back = view.find(former)->reach == Reach::accepting;
+            is_replaced = !is_back && std::ranges::none_of(view.servers(), has_agent) && require_primary(view);
+            return is_back || is_replaced;
+        };
+        (void)co_await probe_until(config_, failover_timeout, is_decided);
+        co_return is_replaced;
+    }
+
+    // A rollback would miss the lost node, and the new primary may already run with a higher replay limit. No server
+    // is restarted, because the cluster needs all remaining votes.
+    asio::awaitable<Result<void>> complete_without_primary(const std::vector<NodeChanges>& sequence) {
+        const auto lost = result_.nodes.front();
+        for (auto& [name, node] : nodes_) node.disconnect();
+
+        std::vector<Parameter> changes;
+        Result<void> done;
+        for (const auto& part : sequence) {
+            if (part.node == lost)
+                std::ranges::copy(part.changes, std::back_inserter(changes));
+            else if (done)
+                done = co_await set_values(part);
+        }
+        unavailable_.push_back(lost);
+        defer_sql_ = defer_sql(unavailable_, changes);
+        if (done)
+            done =
+                co_await step("store", "store the changes in the cluster" + deferral_text(), [&] { return store(); });
+
+        const auto what = "the primary " + lost.str() + " was lost";
+        if (!done)
+            co_return fail(what + ", and the nodes may differ: " + done.error().what,
+                           "repeat the command when it is back");
+        result_.nodes.erase(result_.nodes.begin());
+        if (!request_.restarts) co_return done;
+        co_return fail(what + "; all nodes get the new values, but their restarts are pending",
+                       "when it is back: pgcm restart --rolling --pending");
     }
 
     // Finds an invalid value of the second round before the first round restarts the servers. Replay limits have no
@@ -309,13 +366,18 @@ class SettingsCommand {
         co_return co_await at(last.node).undo(last.changes);
     }
 
-    asio::awaitable<Result<void>> apply(NodeChanges& part) {
+    asio::awaitable<Result<void>> set_values(const NodeChanges& part) {
         for (const auto& change : part.changes) {
             auto what = change.resets ? fmt::format("reset {} on {}", change.name, part.node.str())
                                       : fmt::format("set {} = {} on {}", change.name, change.value, part.node.str());
             auto done = co_await step("set", std::move(what), [&] { return at(part.node).apply(change); });
             if (!done) co_return done;
         }
+        co_return Result<void>{};
+    }
+
+    asio::awaitable<Result<void>> apply(NodeChanges& part) {
+        if (auto done = co_await set_values(part); !done) co_return done;
         if (!request_.restarts || (rolls_ && !part.is_canary)) co_return Result<void>{};
         co_return co_await restart_if_needed(part);
     }
