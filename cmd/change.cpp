@@ -62,6 +62,7 @@ Result<int> settings(commands::SettingsRequest request, const ChangeOptions& fla
     request.dry_run = flags.dry_run;
     request.progress = progress(options);
     request.agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
+    request.lock_again = [&] { return flags.held_lock->acquire(); };
     const auto done = commands::settings(*config, request);
     if (!done) return fail(done.error());
     if (request.dry_run) return tell_steps(done->report, options);

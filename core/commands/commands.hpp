@@ -103,8 +103,9 @@ struct SettingsRequest {
     std::vector<std::string> resets{};   // "work_mem"
     bool restarts = false;               // also the servers that need it for a change
     bool dry_run = false;
-    Progress progress{};  // may be empty
-    Agree agree{};        // may be empty
+    Progress progress{};                         // may be empty
+    Agree agree{};                               // may be empty
+    std::function<Result<void>()> lock_again{};  // a rolling restart ends all sessions of the command's lock
 };
 struct Settings {
     std::vector<NodeName> nodes;  // that answered, the primary first

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "commands/planned/record.hpp"
 #include "model/request_expiry.hpp"
 
 namespace pgcm::commands {
@@ -26,10 +27,12 @@ Result<void> check_agent_can_act(const View& view, const NodeName& node) {
 
 Result<void> check_no_operation(const View& view) {
     // During an upgrade, the nodes' system identifiers differ.
-    for (const auto* primary : primaries(view, std::nullopt))
-        if (const auto& planned = primary->planned;
-            planned && planned->not_before.value_or(view.taken_at) <= view.taken_at)
-            return other_operation(planned->title, planned->by);
+    for (const auto* primary : primaries(view, std::nullopt)) {
+        const auto& planned = primary->planned;
+        if (!planned || view.taken_at < planned->not_before.value_or(view.taken_at)) continue;
+        // The last step of an upgrade may take hours, and nothing depends on it.
+        if (planned->step != name_of(PlannedStepKind::analyze)) return other_operation(planned->title, planned->by);
+    }
     return {};
 }
 

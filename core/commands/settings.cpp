@@ -399,7 +399,7 @@ class SettingsCommand {
         std::ranges::copy(done->report().steps, std::back_inserter(steps));
         if (!done->steps.empty())
             for (auto& [name, node] : nodes_) node.disconnect();
-        return {};
+        return request_.lock_again ? request_.lock_again() : Result<void>{};
     }
 
     asio::awaitable<Result<void>> restart_if_needed(NodeChanges& part) {

@@ -75,8 +75,9 @@ class UpgradeCommand {
             const auto began = cluster_.clock().now();
             const auto what = fmt::format("check {} for PostgreSQL {}", node.str(), target.version);
             report(commands::step_of("check", what, StepState::running, ""));
-            const auto answer = agents_.send(node, Order::check,
-                                             {{"target", target}, {"survey", *survey}, {"primary", node == primary_}});
+            const auto answer = agents_.send(
+                node, Order::check,
+                {{"target", target}, {"survey", *survey}, {"primary", node == primary_}, {"chooses_methods", true}});
             if (!answer) return fail(answer.error());
             const auto& checked = result.nodes.emplace_back(answer->get<NodeCheck>());
             report(commands::step_of("check", what, checked.problems.empty() ? StepState::done : StepState::failed, "",
@@ -155,6 +156,9 @@ class UpgradeCommand {
         if (record->coordinator != config().local && accepts_as(Role::primary, coordinator))
             return fail(ErrorCode::refused, record->coordinator.str() + " is running, and continues the upgrade",
                         "to stop it, run `pgcm upgrade --rollback` on that host");
+        if (auto possible = to_old_version ? check_keeper_answers(*record) : Result<void>{}; !possible)
+            return fail(possible.error());
+
         auto plan =
             fmt::format("This host leaves the upgrade. You guarantee that {} stays down until it has done the same.",
                         record->coordinator.str());
@@ -195,6 +199,17 @@ class UpgradeCommand {
             ErrorCode::refused,
             fmt::format("cannot roll back: {} had the old version's data, and is no longer a node", keeper.str()),
             "pgcm upgrade --finish");
+    }
+
+    // Otherwise this node would stop the only copy that it can run. A keeper that still copies has no server.
+    Result<void> check_keeper_answers(const UpgradeRecord& record) {
+        if (!record.is_old_copy_spent) return {};
+        const auto* keeper = cluster_.probe().find(record.keeper);
+        if (keeper != nullptr && (keeper->reach == Reach::accepting || keeper->reach == Reach::refused)) return {};
+        return fail(ErrorCode::refused,
+                    fmt::format("cannot roll back: only {} has the old version's data, and does not answer",
+                                record.keeper.str()),
+                    "start its host; if it is lost, keep the new version");
     }
 
     std::string restore_text(const States& states) const {
@@ -291,6 +306,7 @@ class UpgradeCommand {
                 "run this on that host; if it is lost, run `pgcm upgrade --rollback --abandon` on each other one");
         if (record->operation.kind != OperationKind::upgrade || record->is_released)
             return fail(ErrorCode::busy, record->operation.title + " is about to end", "pgcm operation --wait");
+        if (auto possible = check_keeper_answers(*record); !possible) return fail(possible.error());
 
         auto operation =
             commands::new_operation(OperationKind::rollback, fmt::format("rollback to {}", record->old_copy.version));

@@ -146,7 +146,7 @@ class Coordinator {
             case Kind::serve: return serve();
             case Kind::standbys: return wait_for_standbys();
             case Kind::release: return plain(release());
-            case Kind::analyze: return analyze_fully(record_.new_copy);
+            case Kind::analyze: return analyze();
             case Kind::remove_copy: return remove_copy(step.node);
             default: return fail(fmt::format("the step {} does not belong to an upgrade", name_of(step.kind)));
         }
@@ -256,7 +256,7 @@ class Coordinator {
         if (const auto carried = carry_over_configuration(old_copy, new_copy, record_.settings); !carried)
             return fail(carried.error());
         if (can_be_seeded(new_copy.version) && config().nodes.size() > 1)
-            done = write_seed(old_copy, new_copy, control->checkpoint.value_or(Lsn{}));
+            done = write_seed(old_copy, new_copy, *control);
         return done.and_then([&] { return sync_data_directory(new_copy); });
     }
 
@@ -363,6 +363,12 @@ class Coordinator {
             });
         });
         return {};
+    }
+
+    Detail analyze() {
+        // The last checkpoint is pg_upgrade's, with full_page_writes off, which rules out pg_rewind.
+        (void)cluster_.query(local_, "CHECKPOINT");
+        return analyze_fully(record_.new_copy);
     }
 
     Detail remove_copy(const NodeName& node) {

@@ -44,9 +44,14 @@ Paths tablespace_directories(const std::string& data_dir, int version) {
     return found;
 }
 
-// The name that pg_upgrade --link gives to the control file.
-std::string disabled_control_file(const Copy& copy) {
-    return fmt::format("{}/{}.old", copy.paths.data_dir, control_file);
+// pg_upgrade --link gives the first to the control file. The second is pgcm's, and holds even if the record is lost.
+constexpr std::string_view disabled_suffix = ".old", spent_suffix = ".spent";
+
+// Does nothing unless the control file has the suffix `from`.
+Result<void> rename_control_file(const Copy& copy, std::string_view from, std::string_view to) {
+    const auto path = [&](std::string_view suffix) { return control_file_of(copy) + std::string{suffix}; };
+    if (!exists(path(from)).value_or(true) || exists(path(to)).value_or(false)) return {};
+    return rename_durably(path(from), path(to));
 }
 
 // Empty if pg_wal is not a symbolic link that leaves the data directory.
@@ -62,13 +67,21 @@ Result<Paths> remove_or_empty(const std::string& directory, const Paths& in_use)
     return must_stay ? empty_directory(directory, in_use) : remove_unused(directory, in_use);
 }
 
-Result<std::uint64_t> bytes_in(const std::string& directory) try {
-    std::uint64_t bytes = 0;
-    for (const auto& entry : std::filesystem::recursive_directory_iterator{directory})
-        if (entry.is_regular_file()) bytes += entry.file_size();
-    return bytes;
-} catch (const std::filesystem::filesystem_error& error) {
-    return fail(error.what());
+// On the file systems of that copy's data directory and tablespaces.
+bool has_space_for_second(const Copy& copy) try {
+    auto places = tablespace_directories(copy.paths.data_dir, copy.version);
+    places.push_back(copy.paths.data_dir);
+
+    std::map<std::uint64_t, std::uint64_t> needed;
+    for (const auto& place : places) {
+        auto& bytes = needed[file_system_of(place)];
+        for (const auto& entry : std::filesystem::recursive_directory_iterator{place})
+            if (entry.is_regular_file()) bytes += entry.file_size() + entry.file_size() / 10;
+    }
+    return std::ranges::all_of(
+        places, [&](const std::string& place) { return free_bytes_at(place) >= needed[file_system_of(place)]; });
+} catch (const std::filesystem::filesystem_error&) {
+    return true;  // an earlier attempt has removed it, and a doubt is no reason to delete
 }
 
 asio::awaitable<Result<OperationReport>> clone_from(const config::Config& config, NodeName source, bool is_standby) {
@@ -135,19 +148,21 @@ Result<void> UpgradeHost::start(bool as_is) const {
 
 Result<void> UpgradeHost::spend_old_copy() {
     record_.is_old_copy_spent = true;
-    if (auto saved = save(); !saved) return saved;
+    auto done = save();
+    if (done) done = rename_control_file(record_.old_copy, "", spent_suffix);
+    if (done) done = rename_control_file(record_.old_copy, disabled_suffix, spent_suffix);
+    return done;
+}
 
-    const auto control = fmt::format("{}/{}", record_.old_copy.paths.data_dir, control_file);
-    if (!exists(control).value_or(true)) return {};
-    return rename_durably(control, disabled_control_file(record_.old_copy));
+Result<void> UpgradeHost::reclaim_old_copy() {
+    if (auto renamed = rename_control_file(record_.old_copy, spent_suffix, ""); !renamed) return renamed;
+    record_.has_new_data = record_.is_old_copy_spent = false;
+    return save();
 }
 
 Result<void> UpgradeHost::enable_old_copy() const {
-    const auto disabled = disabled_control_file(record_.old_copy);
-    const auto control = fmt::format("{}/{}", record_.old_copy.paths.data_dir, control_file);
     const bool is_needed = &current() == &record_.old_copy && !record_.is_old_copy_spent;
-    if (!is_needed || exists(control).value_or(true) || !exists(disabled).value_or(false)) return {};
-    return rename_durably(disabled, control);
+    return is_needed ? rename_control_file(record_.old_copy, disabled_suffix, "") : Result<void>{};
 }
 
 // Keeps the configuration, and the link of pg_wal, for the clone.
@@ -177,8 +192,7 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
     if (!done) return done;
 
     // The operator has given up its writes, and the keeper has a new copy of its own.
-    const auto size = bytes_in(record_.new_copy.paths.data_dir).value_or(0);
-    if (free_bytes_at(record_.old_copy.paths.data_dir) < size + size / 10)
+    if (!has_space_for_second(record_.new_copy))
         if (done = remove(record_.new_copy); !done) return done;
 
     if (const auto cloned = bootstrap::block_on(clone_from(config_, source, is_standby)); !cloned)
@@ -303,14 +317,29 @@ Result<void> UpgradeHost::restore_from_keeper() {
     if (!cluster.wait_until(5s, runs_old_version))
         return fail(fmt::format("only {} has the old version's data, and does not run it", record_.keeper.str()),
                     "on its host: pgcm upgrade --rollback --abandon");
+
+    // A clone has only what its source has replayed, and may be promoted at once.
+    const auto has_replayed_all = [&](const View& view) {
+        const auto& keeper = *view.find(record_.keeper);
+        return keeper.role == Role::primary || (position(keeper) && keeper.replayed >= position(keeper));
+    };
+    if (!cluster.wait_until(config_.command_timeout, has_replayed_all))
+        return fail(record_.keeper.str() + " has not yet replayed all WAL of the old version");
     return restore_old_copy(record_.keeper, cluster.view().find(record_.keeper)->role == Role::standby);
 }
 
 Result<void> UpgradeHost::abandon(LocalRequest request) {
     const bool is_coordinator = record_.coordinator == config_.local;
-    const bool is_complete = is_coordinator || record_.is_cloned;
+    const bool is_complete = is_coordinator ? record_.has_new_data : record_.is_cloned;
+    // The keeper may be lost, and the new copy is then all that this node has.
+    const bool has_only_new_copy =
+        record_.is_old_copy_spent && exists(control_file_of(record_.new_copy)).value_or(false);
+
     auto done = hold_agent();
-    if (done && (request == LocalRequest::abandon_to_old || !is_complete)) done = select(record_.old_copy);
+    if (done && request == LocalRequest::abandon && has_only_new_copy)
+        done = select(record_.new_copy);
+    else if (done && (request == LocalRequest::abandon_to_old || !is_complete))
+        done = select(record_.old_copy);
     if (done) done = stop(unused(), server::StopMode::immediate);
     if (done && &current() == &record_.old_copy && record_.is_old_copy_spent) done = restore_from_keeper();
     if (done) done = start(is_standby(current()));

@@ -28,6 +28,8 @@ class UpgradeHost {
     Result<void> start(bool as_is) const;
     // Before the first start of a new copy that is linked. From then on the old one must not start.
     Result<void> spend_old_copy();
+    // Undoes that, and has_new_data, for a new copy that has provably never run.
+    Result<void> reclaim_old_copy();
     // Undoes what pg_upgrade --link does to keep the old copy from starting, unless that is spent.
     Result<void> enable_old_copy() const;
     // Replaces a spent copy by a clone of that node's, which runs the old version, and starts it as a standby.

@@ -7,6 +7,9 @@ namespace pgcm::upgrade {
 
 // In a data directory.
 inline const std::string control_file = "global/pg_control";
+inline std::string control_file_of(const Copy& copy) {
+    return copy.paths.data_dir + "/" + control_file;
+}
 
 // "/var/lib/postgresql/15/main" becomes "/var/lib/postgresql/17/main", and "/srv/data" "/srv/data-17".
 std::string path_for_version(const std::string& path, int old_version, int new_version);

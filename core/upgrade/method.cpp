@@ -50,7 +50,7 @@ NodeName choose_methods(std::vector<NodeCheck>& nodes, const Policy& policy, boo
     const auto links = [](const NodeCheck& node) { return node.method == FileTransfer::link; };
     const bool all_can_follow = std::ranges::all_of(nodes, &NodeCheck::knows_methods);
     for (auto& node : nodes)
-        if (links(node) && !(may_link && all_can_follow)) let_copy(node);
+        if (node.method != FileTransfer::copy && (!all_can_follow || (links(node) && !may_link))) let_copy(node);
     if (std::ranges::none_of(nodes, links)) return {};
 
     // Only the promotable nodes are certain to have the last WAL. A copy should delay neither the primary nor a

@@ -23,7 +23,7 @@ class NodeChecker {
     NodeChecker(const config::Config& config, const Target& target, const Survey& survey, bool is_primary)
         : config_(config), target_(target), survey_(survey), check_{config.local->str(), is_primary} {}
 
-    NodeCheck run() {
+    NodeCheck run(bool chooses_methods) {
         check_.extensions = survey_.extensions;
         if (!note(check_agent()) || !note(find_copies())) return check_;
 
@@ -35,7 +35,7 @@ class NodeChecker {
         note(check_tablespaces());
         const bool can_log_in = note(check_running_server());
         if (has_place && note(make_directory(scratch))) {
-            check_.method = can_reuse_files() ? best_method(old_, scratch) : FileTransfer::copy;
+            check_.method = chooses_methods && can_reuse_files() ? best_method(old_, scratch) : FileTransfer::copy;
             check_space();
             note(measure_disk(scratch + "/sample"));
             if (can_log_in) note(rehearse({old_, new_, target_, survey_, scratch, work_dir_of(config_)}, check_));
@@ -75,7 +75,10 @@ class NodeChecker {
             });
     }
 
-    bool can_reuse_files() const { return check_.is_primary || can_be_seeded(new_.version); }
+    // A delayed standby has not replayed the last WAL, and is cloned.
+    bool can_reuse_files() const {
+        return check_.is_primary || (can_be_seeded(new_.version) && config_.find(*config_.local)->delay == 0ms);
+    }
 
     Result<void> check_directories() {
         if (auto empty = check_is_empty(new_); !empty) return empty;
@@ -240,8 +243,9 @@ void from_json(const nlohmann::json& document, NodeCheck& check) {
     if (document.contains("copy_problem")) check.copy_problem = read_problem(document.at("copy_problem"));
 }
 
-NodeCheck check_node(const config::Config& config, const Target& target, const Survey& survey, bool is_primary) {
-    return NodeChecker{config, target, survey, is_primary}.run();
+NodeCheck check_node(const config::Config& config, const Target& target, const Survey& survey, bool is_primary,
+                     bool chooses_methods) {
+    return NodeChecker{config, target, survey, is_primary}.run(chooses_methods);
 }
 
 }  // namespace pgcm::upgrade

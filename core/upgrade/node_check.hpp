@@ -26,6 +26,8 @@ struct NodeCheck {
 void to_json(nlohmann::json& json, const NodeCheck& check);
 void from_json(const nlohmann::json& json, NodeCheck& check);
 
-NodeCheck check_node(const config::Config& config, const Target& target, const Survey& survey, bool is_primary);
+// `chooses_methods`: false for a command of an earlier release, which lets every node copy.
+NodeCheck check_node(const config::Config& config, const Target& target, const Survey& survey, bool is_primary,
+                     bool chooses_methods);
 
 }  // namespace pgcm::upgrade

@@ -126,7 +126,7 @@ Result<void> HeldPrimary::start_new_copy() {
 
     const auto after = server::read_control_data(paths.bin_dir, paths.data_dir);
     const bool is_untouched = after && after->shut_down() && after->checkpoint == before->checkpoint;
-    if (is_untouched) record.has_new_data = record.is_old_copy_spent = false;
+    if (is_untouched) (void)host_.reclaim_old_copy();
     return done;
 }
 

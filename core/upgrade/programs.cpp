@@ -86,9 +86,11 @@ Result<void> prepare_work_dir(const std::string& work_dir) {
     return done.and_then([&] { return write_unsynced(work_dir + "/pg_hba.conf", "local all all trust\n"); });
 }
 
+// A background worker of an extension could change a table, which no standby would learn of.
 std::vector<std::string> private_server_options(const Copy& copy, const std::string& work_dir) {
     std::vector<std::string> options{"--external_pid_file=",
                                      "--ssl=off",
+                                     "--max_worker_processes=0",
                                      "--logging_collector=off",
                                      "--synchronous_standby_names=",
                                      "--default_transaction_read_only=off",

@@ -46,7 +46,7 @@ class SeedWriter {
     SeedWriter(const Copy& from, const Copy& to)
         : from_(from), to_(to), contents_(in_new_copy(seed_contents), std::ios::binary) {}
 
-    Result<void> write(Lsn checkpoint) {
+    Result<void> write(const server::ControlData& stopped) {
         auto done = add_file("PG_VERSION");
         for (const auto& name : names_in(to_.paths.data_dir).value_or(Paths{}))
             if (done && server::is_postgres_directory(name)) done = add_directory(name);
@@ -54,7 +54,8 @@ class SeedWriter {
         contents_.close();
         if (!contents_) return fail("could not write " + in_new_copy(seed_contents));
 
-        const nlohmann::json manifest{{"checkpoint", checkpoint.value},
+        const nlohmann::json manifest{{"checkpoint", stopped.checkpoint.value_or(Lsn{}).value},
+                                      {"checksums", stopped.checksums},
                                       {"directories", seed_.directories},
                                       {"files", seed_.files},
                                       {"relations", seed_.relations}};
@@ -215,9 +216,9 @@ Result<void> create_file(const std::string& path, const std::string& content, st
 
 }  // namespace
 
-Result<void> write_seed(const Copy& from, const Copy& to, Lsn checkpoint) {
+Result<void> write_seed(const Copy& from, const Copy& to, const server::ControlData& stopped) {
     return make_directory(fmt::format("{}/{}", to.paths.data_dir, seed_directory)).and_then([&] {
-        return SeedWriter{from, to}.write(checkpoint);
+        return SeedWriter{from, to}.write(stopped);
     });
 }
 
@@ -237,6 +238,7 @@ Result<Seed> read_seed(const ReadRemote& read) try {
     const auto manifest = nlohmann::json::parse(text);
     Seed seed;
     manifest.at("checkpoint").get_to(seed.checkpoint.value);
+    manifest.at("checksums").get_to(seed.has_checksums);
     manifest.at("directories").get_to(seed.directories);
     manifest.at("files").get_to(seed.files);
     manifest.at("relations").get_to(seed.relations);
@@ -246,6 +248,15 @@ Result<Seed> read_seed(const ReadRemote& read) try {
     return fail("the seed names a file that is not the server's");
 } catch (const nlohmann::json::exception& error) {
     return fail(std::string{"could not parse the seed: "} + error.what());
+}
+
+Result<void> check_fits_seed(const Seed& seed, const server::ControlData& stopped) {
+    // Such a standby streams, but its pages would be invalid under the seed's control file.
+    if (stopped.checksums != seed.has_checksums) return fail("this standby and the primary differ in data checksums");
+    if (stopped.cluster_state == "shut down in recovery" && stopped.checkpoint == seed.checkpoint) return {};
+    return fail(fmt::format("this standby stopped at the checkpoint {} ({}), and the primary at {}",
+                            to_string(stopped.checkpoint.value_or(Lsn{})), stopped.cluster_state.value_or(""),
+                            to_string(seed.checkpoint)));
 }
 
 Result<std::string> fill_from_seed(const Seed& seed, const ReadRemote& read, const Copy& from, const Copy& to,

@@ -3,6 +3,7 @@
 // it took over. A standby makes its new copy from the seed and from its own files (PROTOCOL.md, "Major upgrades").
 #include <functional>
 
+#include "server/data_directory/control_data.hpp"
 #include "upgrade/record.hpp"
 
 namespace pgcm::upgrade {
@@ -15,8 +16,8 @@ constexpr bool can_be_seeded(int new_version) {
     return new_version >= 15;
 }
 
-// After pg_upgrade, and before the new copy starts. `checkpoint`: that of the old copy's shutdown. Nothing is synced.
-Result<void> write_seed(const Copy& from, const Copy& to, Lsn checkpoint);
+// After pg_upgrade, and before the new copy starts. `stopped` is of the old copy before pg_upgrade. Nothing is synced.
+Result<void> write_seed(const Copy& from, const Copy& to, const server::ControlData& stopped);
 Result<void> remove_seed(const Copy& copy);
 
 // Returns up to `bytes` of a file, whose path is relative to the primary's data directory.
@@ -31,15 +32,18 @@ struct Seed {
     };
 
     Lsn checkpoint;
+    bool has_checksums = false;
     std::vector<std::string> directories;            // each after its parent
     std::vector<File> files;                         // in the order of their contents
     std::map<std::string, std::uint64_t> relations;  // that the standby has itself, each with its logged_size()
 };
 
 Result<Seed> read_seed(const ReadRemote& read);
+// Error: the files of a standby that has stopped with this control data do not fit the seed.
+Result<void> check_fits_seed(const Seed& seed, const server::ControlData& stopped);
 
 // Fills the new data directory, except for global/pg_control, which it returns: the copy is complete when that is
-// written. The old copy must have stopped at the seed's checkpoint. Error: also, a relation differs from the primary's.
+// written. The old copy must fit the seed. Error: also, a relation differs from the primary's.
 Result<std::string> fill_from_seed(const Seed& seed, const ReadRemote& read, const Copy& from, const Copy& to,
                                    FileTransfer method);
 

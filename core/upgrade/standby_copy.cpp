@@ -14,10 +14,6 @@
 namespace pgcm::upgrade {
 namespace {
 
-std::string control_file_of(const Copy& copy) {
-    return fmt::format("{}/{}", copy.paths.data_dir, control_file);
-}
-
 // With the configuration, and the link of pg_wal.
 Result<void> create_empty_copy(UpgradeHost& host) {
     const auto& record = host.record();
@@ -44,7 +40,7 @@ class SeededCopy {
         };
         const auto seed = reserve_wal().and_then([&] { return read_seed(read); });
         if (!seed) return fail(seed.error());
-        if (auto stopped = stop_at(seed->checkpoint); !stopped) return stopped;
+        if (auto stopped = stop_at(*seed); !stopped) return stopped;
 
         const auto& copy = record_.new_copy;
         const auto control = fill_from_seed(*seed, read, record_.old_copy, copy, record_.method_of(local()));
@@ -79,7 +75,8 @@ class SeededCopy {
     }
 
     // The files of a standby are as good as the primary's only after it has replayed all WAL of the old version.
-    Result<void> stop_at(Lsn checkpoint) {
+    Result<void> stop_at(const Seed& seed) {
+        const auto checkpoint = seed.checkpoint;
         const auto& copy = record_.old_copy;
         const auto has_replayed = [&](const View& view) {
             const auto& server = *view.find(local());
@@ -91,12 +88,8 @@ class SeededCopy {
             return fail("this standby has not replayed all WAL of the old version");
         if (auto stopped = host_.stop(copy, server::StopMode::clean); !stopped) return stopped;
 
-        const auto control = server::read_control_data(copy.paths.bin_dir, copy.paths.data_dir);
-        if (!control) return fail(control.error());
-        if (control->cluster_state == "shut down in recovery" && control->checkpoint == checkpoint) return {};
-        return fail(fmt::format("this standby stopped at the checkpoint {} ({}), and the primary at {}",
-                                to_string(control->checkpoint.value_or(Lsn{})), control->cluster_state.value_or(""),
-                                to_string(checkpoint)));
+        return server::read_control_data(copy.paths.bin_dir, copy.paths.data_dir)
+            .and_then([&](const server::ControlData& control) { return check_fits_seed(seed, control); });
     }
 
     UpgradeHost& host_;
@@ -133,7 +126,10 @@ Result<void> attach_standby_copy(UpgradeHost& host) {
     // Otherwise a rejoin refuses after a few attempts, and waits for an operator.
     (void)host.forget_rejoin();
     const auto method = has_data ? server::Method::automatic : server::Method::basebackup;
-    return commands::by_hand(host.config(), {.kind = ActionKind::rejoin, .method = method})
+    // A backup tool would restore the old version.
+    auto config = host.config();
+    config.server.methods = {RejoinMethod::basebackup};
+    return commands::by_hand(config, {.kind = ActionKind::rejoin, .method = method})
         .map([](const commands::CommandResult&) {});
 }
 

@@ -25,7 +25,8 @@ class OrderHandler {
                     .and_then([this](const Copy& copy) { return survey_primary(copy, target().version); })
                     .map([](const Survey& survey) { return json(survey); });
             case Order::check:
-                return json(check_node(config_, target(), order_.at("survey").get<Survey>(), order_.at("primary")));
+                return json(check_node(config_, target(), order_.at("survey").get<Survey>(), order_.at("primary"),
+                                       order_.value("chooses_methods", false)));
             case Order::state: return state();
             case Order::writes:
                 return present_copy(config_).and_then(describe_writes).map([](const std::string& text) {

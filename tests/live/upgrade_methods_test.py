@@ -128,6 +128,9 @@ class Methods(UpgradeScenario):
     def test_lost_primary_after_a_standby_has_linked(self):
         first = self.build()
         second, keeper = self.cluster["p2"], self.cluster["p3"]
+        # The keeper receives the last commits, and replays them only after its restart.
+        keeper.sql("SELECT pg_wal_replay_pause()")
+        first.sql("INSERT INTO kept SELECT generate_series(1, 500000)", 60)
         before = self.hashes(first)
         command = subprocess.Popen(first.pgcm(None, "upgrade", "--to", "17", "--bin-dir", bin_dir(17), "--yes"),
                                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -137,6 +140,7 @@ class Methods(UpgradeScenario):
               120)
         keeper.freeze_host()  # so that the upgrade cannot end
         until("p2 has linked", lambda: self.record(second)["cloned"], 120)
+        self.assertIn("only p3 has the old version's data", self.upgrade("--rollback").expect(5).err)
         self.cluster.lose_host(first)
         keeper.thaw_host()
 

@@ -71,7 +71,7 @@ class Check(Site):
         node.sql("INSERT INTO fed VALUES (1)")
         self.assert_not_ready("the logical slot feed is behind", version=18)
 
-        node.sql("SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())")
+        node.sql("SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())", 30)
         self.assertEqual(self.to(18, "--check").expect(0).json["nodes"][0]["slots"], ["feed (kept)"])
 
     def test_superuser_with_another_name(self):

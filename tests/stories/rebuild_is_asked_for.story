@@ -25,3 +25,8 @@ at 2s ask b: rejoin a 'asked'
   look again in 1s
 at 11s ask b: nothing
     follows  a
+at 899s ask c: rejoin a 'asked'
+    rebuild_asked  c  by alice
+  look again in 1s
+at 900s ask c: nothing
+    follows  a

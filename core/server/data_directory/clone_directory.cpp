@@ -57,13 +57,14 @@ std::string outside(const std::string& path) {
 
 // What lies outside and belongs to this copy alone. Another server of this machine may share a tablespace's place that
 // a person chose, as a standby that replayed CREATE TABLESPACE does: there nothing is removed.
-Result<void> remove_outside(const std::string& directory, Paths in_use) {
-    const auto major = major_version(directory);
+Result<void> remove_outside(const ServerFiles& server, const std::string& directory, Paths in_use) {
+    // An interrupted removal has deleted PG_VERSION. Without any version, the files of all versions are kept.
+    const int major = major_version(directory).value_or(major_version(server.data_dir).value_or(0));
     for (const auto& link : tablespace_links(directory)) {
         const auto place = outside(link);
         if (!base_name(place).starts_with(own_prefix)) continue;
         // Until `pgcm upgrade --finish`, the other version's copy has its files there too.
-        if (major) std::ranges::copy(foreign_data_in(place, *major), std::back_inserter(in_use));
+        std::ranges::copy(foreign_data_in(place, major), std::back_inserter(in_use));
         if (const auto kept = remove_unused(place, in_use); !kept) return fail(kept.error());
     }
 
@@ -78,7 +79,7 @@ Result<void> remove_outside(const std::string& directory, Paths in_use) {
 Result<void> remove_copy(const ServerFiles& place, const std::string& directory) {
     if (!exists(directory).value_or(true)) return {};
     const auto in_use = places_in_use(place);
-    if (auto removed = remove_outside(directory, in_use); !removed) return removed;
+    if (auto removed = remove_outside(place, directory, in_use); !removed) return removed;
 
     const auto kept = remove_unused(directory, in_use);
     if (!kept) return fail(kept.error());
@@ -227,7 +228,7 @@ Result<void> empty_in_place(const ServerFiles& place) {
 
     auto in_use = places_of_other_servers(data_dir);
     in_use.insert(in_use.end(), {data_dir + "/lost+found", place.state_dir});
-    if (auto removed = remove_outside(data_dir, in_use); !removed) return removed;
+    if (auto removed = remove_outside(place, data_dir, in_use); !removed) return removed;
     return empty_directory(data_dir, in_use).map([](const Paths&) {});
 }
 

@@ -327,6 +327,17 @@ TEST_F(DataDirectoryTest, EmptiesInPlace) {
     EXPECT_TRUE(there(directory / "precious"));
 }
 
+// The first attempt was killed after it had removed PG_VERSION.
+TEST_F(DataDirectoryTest, KeepsTheTablespaceOfAnotherVersionWhenARemovalIsRepeated) {
+    const auto old = place.data_dir + ".pgcm-old-20240501T120000Z";
+    for (const std::string name : {"PG_13_202007201", "PG_15_202209061"})
+        fs::create_directories(directory / ("space/pgcm-1/" + name));
+    fs::create_directories(old + "/pg_tblspc");
+    fs::create_directory_symlink(directory / "space/pgcm-1", old + "/pg_tblspc/1");
+    EXPECT_EQ(discard_old(place, false), 1);
+    EXPECT_EQ(names_in(directory / "space/pgcm-1"), (std::vector<std::string>{"PG_13_202007201"}));
+}
+
 TEST_F(DataDirectoryTest, RemovesOnlyWhatBelongsToOneCopy) {
     const auto old = place.data_dir + ".pgcm-old-20240501T120000Z";
     for (const std::string name : {"shared/PG_15", "shared/pgcm-1", "wal/pgcm-2"})

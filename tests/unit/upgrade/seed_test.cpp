@@ -18,6 +18,7 @@ struct Seeded : testing::Test {
     TemporaryFolder root;
     Copy primary_old = copy(15, "a15"), primary_new = copy(17, "a17");
     Copy standby_old = copy(15, "b15"), standby_new = copy(17, "b17");
+    server::ControlData stopped;
     ReadRemote read = [this](const std::string& path, std::uint64_t offset, std::size_t bytes) -> Result<std::string> {
         return root.read("a17/" + path).substr(offset, bytes);
     };
@@ -32,6 +33,8 @@ struct Seeded : testing::Test {
     }
 
     Seeded() {
+        stopped.checkpoint = Lsn{77};
+        stopped.cluster_state = "shut down in recovery";
         root.write("a17/PG_VERSION", "17\n");
         root.write("a17/global/pg_control", "control");
         root.write("a17/postgresql.conf", "the primary's own");
@@ -41,7 +44,7 @@ struct Seeded : testing::Test {
     }
 
     Result<std::string> fill(FileTransfer method = FileTransfer::link) const {
-        return write_seed(primary_old, primary_new, Lsn{77})
+        return write_seed(primary_old, primary_new, stopped)
             .and_then([this] { return read_seed(read); })
             .and_then([&](const Seed& seed) { return fill_from_seed(seed, read, standby_old, standby_new, method); });
     }
@@ -55,6 +58,18 @@ TEST_F(Seeded, has_the_servers_files_and_leaves_the_control_file_to_the_caller) 
     EXPECT_EQ(root.read("b17/pg_wal/000000010000000000000003"), "wal" + std::string(100, '\0'));
     EXPECT_EQ(root.read("b17/postgresql.conf"), "the standby's own");
     EXPECT_EQ(read_seed(read).value().checkpoint, Lsn{77});
+}
+
+TEST_F(Seeded, fits_only_a_standby_that_stopped_at_the_same_checkpoint_with_the_same_checksums) {
+    ASSERT_TRUE(write_seed(primary_old, primary_new, stopped));
+    const auto seed = read_seed(read).value();
+    EXPECT_TRUE(check_fits_seed(seed, stopped));
+
+    std::array others{stopped, stopped, stopped};
+    others[0].checkpoint = Lsn{76};
+    others[1].cluster_state = "in archive recovery";
+    others[2].checksums = true;
+    for (const auto& other : others) EXPECT_FALSE(check_fits_seed(seed, other));
 }
 
 TEST_F(Seeded, takes_all_forks_of_a_table_from_the_standby) {
@@ -106,7 +121,7 @@ TEST_F(Seeded, allows_only_for_unlogged_pages_at_the_end) {
 }
 
 TEST_F(Seeded, is_rejected_if_it_names_other_files_or_is_cut_short) {
-    ASSERT_TRUE(write_seed(primary_old, primary_new, Lsn{}));
+    ASSERT_TRUE(write_seed(primary_old, primary_new, stopped));
     const auto directory = "a17/" + std::string{seed_directory};
     const auto seed = read_seed(read).value();
     root.write(directory + "/contents", "17");
@@ -114,9 +129,10 @@ TEST_F(Seeded, is_rejected_if_it_names_other_files_or_is_cut_short) {
               "the seed ends before PG_VERSION");
 
     for (const std::string path : {"postgresql.auto.conf", "base/../../outside", "/etc/passwd"}) {
-        root.write(directory + "/manifest.json", R"({"checkpoint": 1, "directories": [], "relations": {},
+        root.write(directory + "/manifest.json",
+                   R"({"checkpoint": 1, "checksums": true, "directories": [], "relations": {},
             "files": [{"size": 0, "stored": 0, "path": ")" +
-                                                     path + "\"}]}");
+                       path + "\"}]}");
         EXPECT_EQ(read_seed(read).error().what, "the seed names a file that is not the server's") << path;
     }
 }
