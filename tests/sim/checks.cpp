@@ -233,8 +233,10 @@ void World::voted(int voter, int agent, Term promised, bool newly, Time asked) {
     }
     // A promise makes a leader give way. One that lay in the queue of a host that stood is an old one.
     const bool fresh = schedule.now() - asked < setting.probe_timeout && !setting.by_promises();
+    // The agent needs the majority when it sends the promise, and a vote may expire while that is on its way.
+    const Time since_sent = schedule.now() - asked;
     if (promised != 0 && fresh && !just_awake(agent, setting.ttl) && !clock_untold(agent) &&
-        backing(agent, setting.ttl * 101 / 100) < majority(agent))
+        backing(agent, setting.ttl * 101 / 100 + since_sent) < majority(agent))
         violated(name_of_host(agent) + " promises a term without a majority of locks");
 }
 
