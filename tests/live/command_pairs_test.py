@@ -26,7 +26,8 @@ class CommandPairs(PooledCluster):
                 ["upgrade", "--to", "17", "--bin-dir", str(bin_dir(17)), "--yes"]]
 
     def state(self):
-        stored = self.cluster.primary().value("SELECT setconfig::text FROM pg_db_role_setting WHERE setrole = 'pgcm'::regrole")
+        stored = self.cluster.primary().value(
+            "SELECT setconfig::text FROM pg_db_role_setting WHERE setrole = 'pgcm'::regrole")
         return stored, [(node.postmaster(), node.value("SHOW work_mem")) for node in self.cluster]
 
     def stop_with_lock(self, command):
@@ -90,7 +91,8 @@ class CommandPairs(PooledCluster):
     def test_5_settings_that_lose_the_primary_end_the_same_on_all_nodes(self):
         for value, step in (("900", "set"), ("800", "restart")):
             old = self.primary
-            command = self.begin("settings", f"max_files_per_process={value}", "--restart", "--yes", node=self.standbys[0])
+            command = self.begin("settings", f"max_files_per_process={value}", "--restart", "--yes",
+                                 node=self.standbys[0])
             next(line for line in command.stderr if json.loads(line)["name"] == step)
             self.cluster.lose_host(old)
             self.assertEqual(command.wait(240), 1)

@@ -149,8 +149,11 @@ def _install_conda(version, cache, root):
 
 
 def unpack(version, cache, place):
-    """The bin_dir of a server of this version, unpacked below `place`: a folder that its user may enter."""
-    source = SOURCES[version]
+    """The bin_dir of a server of this version, unpacked below `place`: a folder that its user may enter.
+
+    Only conda-forge has a particular minor release, such as "17.5".
+    """
+    source = CONDA if "." in str(version) else SOURCES[version]
     if source is None:
         if not (INSTALLED / "postgres").exists():
             raise Unavailable(f"there is no {INSTALLED}/postgres: .ci/packages server installs it")

@@ -42,8 +42,12 @@ class Methods(UpgradeScenario):
     def path_of(self, node, table):
         return node.data / node.value(f"SELECT pg_relation_filepath('{table}')")
 
+    def inodes(self, node):
+        return [self.path_of(node, table).stat().st_ino for table in ("items", "kept")]
+
     def hashes(self, node):
-        return [node.value(f"SELECT md5(string_agg(t::text, '' ORDER BY t::text)) FROM {table} t", 30) for table in TABLES]
+        return [node.value(f"SELECT md5(string_agg(t::text, '' ORDER BY t::text)) FROM {table} t", 30)
+                for table in TABLES]
 
     def assert_all_have(self, hashes, version):
         self.settle()
@@ -66,7 +70,7 @@ class Methods(UpgradeScenario):
         with open(self.path_of(first, "items"), "ab") as file:
             file.write(bytes(3 * 8192))
         before = self.hashes(first)
-        files = {node: [self.path_of(node, table).stat().st_ino for table in ("items", "kept")] for node in self.cluster}
+        files = {node: self.inodes(node) for node in self.cluster}
         old = {node: node.data for node in self.cluster}
 
         self.assertEqual(self.methods("--no-link"), ["copy", "copy", "copy"])
@@ -75,8 +79,7 @@ class Methods(UpgradeScenario):
         self.assert_all_have(before, 17)
         for node in self.cluster:
             links = node.name != "p3"
-            now = [self.path_of(node, table).stat().st_ino for table in ("items", "kept")]
-            self.assertEqual(now == files[node], links, node.name)
+            self.assertEqual(self.inodes(node) == files[node], links, node.name)
             self.assertEqual((old[node] / "global/pg_control").exists(), not links, "a spent copy cannot start")
             self.assertNotIn("cloning the primary instead", self.history(node))
         self.assertEqual(first.value("SELECT count(*) FROM unlogged"), 5000)
@@ -136,8 +139,8 @@ class Methods(UpgradeScenario):
                                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.addCleanup(command.wait)
         self.addCleanup(command.kill)
-        until("pg_upgrade runs", lambda: "/pg_upgrade " in str(first.processes()) and (first.state / "upgrade.hold").exists(),
-              120)
+        until("the agent is held", (first.state / "upgrade.hold").exists, 120)
+        until("pg_upgrade runs", lambda: "/pg_upgrade " in str(first.processes()))
         keeper.freeze_host()  # so that the upgrade cannot end
         until("p2 has linked", lambda: self.record(second)["cloned"], 120)
         self.assertIn("only p3 has the old version's data", self.upgrade("--rollback").expect(5).err)

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""`pgcm upgrade` with a site's own schema, files and disks: the check foresees a failure, and nothing else changes. Root."""
+"""`pgcm upgrade` with a site's own schema, files and disks: the check foresees a failure; nothing else changes."""
 import os
 import shutil
 
+from newer_servers import bin_dir
 from processes import run
 from scenario import main
 from upgrade_scenario import UpgradeScenario
@@ -53,7 +54,8 @@ class Check(Site):
         disk = self.mount_memory(self.cluster.dir / "small", "60m")
         for name in ("one", "two"):
             node.sql(f"CREATE TABLESPACE {name} LOCATION '{self.cluster.folder(disk / name)}'", 30)
-            node.sql(f"CREATE TABLE {name} TABLESPACE {name} AS SELECT repeat('x', 1000) FROM generate_series(1, 17000)", 30)
+            node.sql(f"CREATE TABLE {name} TABLESPACE {name} AS"
+                     " SELECT repeat('x', 1000) FROM generate_series(1, 17000)", 30)
         node.sql("CHECKPOINT", 30)
         self.assert_not_ready(f"not enough space in {disk}")
         node.sql("DROP TABLE two")
@@ -89,16 +91,32 @@ class Check(Site):
         self.assertEqual(node.value("SELECT pg_get_userbyid(10)"), "dba")
 
 
+class EarlySeventeen(Site):
+    def test_limit_of_slots_that_pgcm_init_sets(self):
+        node = self.alone()
+        limit = node.value("SHOW max_slot_wal_keep_size")
+        self.upgrade("--to", "17", "--bin-dir", str(bin_dir("17.5"))).expect(0)
+        self.settle()
+        self.assertEqual((node.value("SHOW server_version"), node.value("SHOW max_slot_wal_keep_size")),
+                         ("17.5", limit))
+
+        self.upgrade("--finish").expect(0)
+        self.settle()
+        self.assert_not_ready("before 17.6", "pgcm settings max_slot_wal_keep_size=-1", version=18)
+
+
 class Files(Site):
     def test_certificates_includes_and_statistics(self):
         node = self.alone()
         tls = self.cluster.folder(node.data / "tls")
-        run("openssl", "req", "-new", "-x509", "-nodes", "-subj", "/CN=p1", "-keyout", tls / "key", "-out", tls / "cert").expect(0)
+        run("openssl", "req", "-new", "-x509", "-nodes", "-subj", "/CN=p1",
+            "-keyout", tls / "key", "-out", tls / "cert").expect(0)
         shutil.chown(tls / "key", "root", "postgres")
         (tls / "key").chmod(0o640)
         self.cluster.file(node.data / "site/tuning", "work_mem = 7MB\n")
         with open(node.data / "postgresql.conf", "a") as file:
-            file.write("include_if_exists 'site/tuning'\nssl = on\nssl_cert_file = 'tls/cert'\nssl_key_file = 'tls/key'\n")
+            file.write("include_if_exists 'site/tuning'\n")
+            file.write("ssl = on\nssl_cert_file = 'tls/cert'\nssl_key_file = 'tls/key'\n")
             file.write("include_if_exists 'log/hidden'\n")
         hidden = self.cluster.file(node.data / "log/hidden", "temp_buffers = 9MB\n")
         self.restart(node)
@@ -108,7 +126,8 @@ class Files(Site):
         node.sql("""CREATE TABLE parts (id int) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF parts DEFAULT;
                     INSERT INTO parts SELECT generate_series(1, 1000);
                     CREATE FUNCTION inner_one(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1';
-                    CREATE FUNCTION outer_one(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN inner_one($1); END';
+                    CREATE FUNCTION outer_one(int) RETURNS int IMMUTABLE LANGUAGE plpgsql
+                        AS 'BEGIN RETURN inner_one($1); END';
                     CREATE TABLE failing AS SELECT 1 AS id; CREATE INDEX ON failing (outer_one(id))""")
         node.sql("CREATE DATABASE later", 30)
         self.sql_in(node, "later", "CREATE TABLE plain AS SELECT generate_series(1, 1000) AS id")
