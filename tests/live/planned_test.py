@@ -2,13 +2,16 @@
 """Rolling restarts, maintenance and scheduled switchovers on a cluster with default settings, behind PgBouncer."""
 import json
 import signal
+import time
 
 from clients import Clients, overlap
 from pgbench import Pgbench
 from pooler import PooledCluster
 from processes import signal_all
 from scenario import main
-from waiting import until
+from waiting import PATIENCE, Session, until
+
+STORED_OPERATION = "SELECT s FROM pg_db_role_setting, unnest(setconfig) s WHERE s LIKE 'pgcm.operation=%'"
 
 
 class PlannedWork(PooledCluster):
@@ -25,11 +28,16 @@ class PlannedWork(PooledCluster):
         return self.cluster.pgcm(self.cluster["p1"], "operation", "--json")
 
     def wait_step(self, index):
-        def is_running():
-            shown = self.operation()
-            return shown.code == 0 and shown.json["state"] == "active" and \
-                shown.json["steps"][index]["state"] != "planned"
-        until(lambda: f"step {index}: {self.operation()}", is_running)
+        """Polls the primary's catalog fast, because a switchover stops that server soon after its step has begun."""
+        deadline = time.monotonic() + PATIENCE
+        with Session(self.primary.superuser) as session:
+            while time.monotonic() < deadline:
+                for text, in session.run(STORED_OPERATION):
+                    operation = json.loads(text.partition("=")[2])
+                    if operation["state"] == "active" and operation["steps"][index]["state"] != "planned":
+                        return
+                time.sleep(0.005)
+        self.fail(f"step {index} did not begin: {self.operation()}")
 
 
 class RollingRestart(PlannedWork):
