@@ -137,9 +137,12 @@ class LossAnalysis {
     // A standby may still have the synchronous_standby_names of its time as the primary, or of its source.
     milliseconds wait_for_standbys(const Observation& winner) const {
         const auto names = read_sync_names(winner.synchronous_standby_names.value_or(""));
-        const auto followers = std::ranges::count_if(
-            view_.nodes, [&](const Observation& node) { return &node != &winner && is_streaming_standby(node); });
-        return names && followers < names->count ? policy_.sync_degrade_after : 0ms;
+        const auto followers = std::ranges::count_if(view_.nodes, [&](const Observation& node) {
+            return is_streaming_standby(node) && may_be_waited_for(node.node, winner.node, policy_) &&
+                   policy_.find(node.node)->maintenance.empty();
+        });
+        // Without any, the new primary gives up at once.
+        return names && followers > 0 && followers < names->count ? policy_.sync_degrade_after : 0ms;
     }
 
     // The pause, or else what excludes each standby.

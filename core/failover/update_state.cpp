@@ -129,6 +129,19 @@ void look_at_local(State& state, const View& view, const Policy& policy,
           view.at);
 }
 
+// A node keeps the synchronous_standby_names of its time as the primary, or those of its source. After its promotion,
+// commits would wait for the lost primary until sync.degrade_after is over.
+void give_up_lost_standbys(State& state, const State& before, const View& view, const Policy& policy) {
+    const bool has_taken_over = before.last_primary && before.last_primary != view.local && !before.unsynced_since;
+    if (!has_taken_over || !state.unsynced_since) return;
+
+    const auto will_confirm = [&](const Observation& node) {
+        return accepts_as(Role::standby, node) && may_be_waited_for(node.node, *view.local, policy) &&
+               policy.find(node.node)->maintenance.empty();
+    };
+    if (std::ranges::none_of(view.nodes, will_confirm)) state.unsynced_since = view.at - policy.sync_degrade_after;
+}
+
 // A removed node that cannot log in never learns the new membership. With a lease it gets no votes; without one,
 // nothing else would keep it from taking over when its former primary stops.
 void track_lockout(State& state, const View& view, const Policy& policy) {
@@ -209,6 +222,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     const auto* last = state.last_primary ? view.find(*state.last_primary) : nullptr;
     since(state.rejecting_since, last != nullptr && last->reach == Reach::rejecting, view.at);
     look_at_local(state, view, policy, serving);
+    if (!policy.sync_strict) give_up_lost_standbys(state, before, view, policy);
     return state;
 }
 

@@ -182,13 +182,20 @@ TEST(Outlook, CommitsWaitUntilALostStandbyIsDropped) {
     EXPECT_NE(three.without("c"), "a 0");
 }
 
-TEST(Outlook, ANewPrimaryWaitsForTheStandbysThatItNames) {
-    for (auto [cluster, waits] : {std::pair{Cluster{pair_with_witness()}, true}, {Cluster{cluster_of(0b111)}, false}}) {
-        const auto outage = [&it = cluster] { return outlook_without(called("a"), it.view, it.policy).outage.value(); };
+TEST(Outlook, ANewPrimaryWaitsForTheStandbysThatItNamesIfSomeAreLeft) {
+    const auto delay = [](Cluster cluster, const char* names) {
+        const auto outage = [&] { return outlook_without(called("a"), cluster.view, cluster.policy).outage.value(); };
         const auto without_names = outage();
-        cluster.b().synchronous_standby_names = "*";
-        EXPECT_EQ(outage() - without_names, waits ? cluster.policy.sync_degrade_after : 0ms);
-    }
+        cluster.b().synchronous_standby_names = names;
+        return outage() - without_names;
+    };
+    Cluster three{cluster_of(0b111)};
+    EXPECT_EQ(delay(Cluster{pair_with_witness()}, "*"), 0ms);
+    EXPECT_EQ(delay(three, "*"), 0ms);
+    EXPECT_EQ(delay(three, "ANY 2 (a, c)"), three.policy.sync_degrade_after);
+
+    three.policy.nodes[2].maintenance = "disk";
+    EXPECT_EQ(delay(three, "ANY 2 (a, c)"), 0ms);
 }
 
 TEST(Outlook, AStalledStreamConfirmsNothing) {
