@@ -234,8 +234,14 @@ class LocalExecutor final : public ActionExecutor {
         request.after_conflict = serves || cause == failover::lost_conflict;
         request.notes_acknowledged = true;
         if (local != nullptr) request.wal_term = failover::term_of(*local);
-        if (const auto* source = view.find(to); local != nullptr && source != nullptr && local->role == Role::standby)
+        const auto* source = view.find(to);
+        if (local != nullptr && source != nullptr && local->role == Role::standby)
             request.is_behind_fork = local->timeline < source->timeline && diverged(*local, *source) == false;
+        if (cause == failover::from_standby && source != nullptr) {
+            request.accepts_standby = true;
+            request.standby_timeline = source->timeline;
+            request.rebuild_lock.reset();  // there is no primary that needs this vote
+        }
         co_return told(co_await server::rejoin(site, std::move(request)));
     }
 

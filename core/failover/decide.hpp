@@ -13,6 +13,9 @@ inline constexpr std::string_view wal_is_missing = "wal_missing";
 // The value of a rejoin that a person asked for: all data is copied anew.
 inline constexpr std::string_view asked_anew = "asked";
 
+// The value of a rejoin whose source is a standby, because the cluster has no primary.
+inline constexpr std::string_view from_standby = "from_standby";
+
 // The value of a rejoin that discards what the node wrote as a second primary.
 inline constexpr std::string_view lost_conflict = "conflict";
 

@@ -210,36 +210,6 @@ bool may_ask_now(DecisionContext& context, const Election& election, BootTime lo
     return false;
 }
 
-// A standby that is never promoted, but has more WAL of the same promotion. It promises only to a candidate that has
-// caught up with it.
-const Observation* unpromotable_ahead(const DecisionContext& context, const Progress& own) {
-    const auto& [view, state, policy, local, serving, decision] = context;
-    const Observation* ahead = &local;
-    for (const auto& node : view.nodes) {
-        const bool same_history = node.timeline == local.timeline && term_of(node) == own.term;
-        const bool is_unpromotable = accepts_as(Role::standby, node) && policy.find(node.node)->nofailover;
-        if (is_unpromotable && same_history && position(node) > position(*ahead)) ahead = &node;
-    }
-    return ahead == &local ? nullptr : ahead;
-}
-
-// A cascaded standby acknowledges nothing to a primary, so this stream breaks no promise.
-bool follows_unpromotable(const DecisionContext& context) {
-    const auto* upstream = upstream_of(context.local, context.policy);
-    const auto* seen = upstream != nullptr ? context.view.find(upstream->name) : nullptr;
-    return seen != nullptr && upstream->nofailover && accepts_as(Role::standby, *seen);
-}
-
-// Returns true if the candidate turns to such a standby first.
-bool catch_up_before_asking(DecisionContext& context, const Progress& own) {
-    const auto* ahead = unpromotable_ahead(context, own);
-    if (ahead == nullptr || points_at(context.local, *context.policy.find(ahead->node))) return false;
-    if (waits_after_failure(context, ActionKind::follow)) return false;
-
-    context.act(ActionKind::follow, ahead->node);
-    return true;
-}
-
 // Two that ask in turn would take the promises from each other for ever: who was outbid gives the other one time.
 bool was_outbid(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
@@ -366,7 +336,7 @@ void promise_without_data(DecisionContext& context) {
         const auto reached = word_of(node.node, context.view, context.policy).value_or(Word{}).reached;
         return limit && accepts_as(Role::standby, node) && (!reached || reached >= limit);
     };
-    if (std::ranges::any_of(view.nodes, has_all)) return;
+    if (continue_repair_from_standby(context) || std::ranges::any_of(view.nodes, has_all)) return;
 
     Facts facts;
     if (limit) facts = {{"term", std::int64_t{limit->term}}, {"lsn", to_string(limit->lsn)}};
@@ -480,8 +450,9 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
             context.decision.reasons.insert(context.decision.reasons.end(), candidate.reasons.begin(),
                                             candidate.reasons.end());
     // A standby that was to be replaced lacks WAL, so only a person may choose it.
-    context.decision.says.abstains = view.operation && is_being_rebuilt(*view.operation) &&
-                                     std::ranges::none_of(election.candidates, &Candidate::eligible);
+    const bool is_incomplete = view.operation && is_being_rebuilt(*view.operation) &&
+                               std::ranges::none_of(election.candidates, &Candidate::eligible);
+    context.decision.says.abstains = is_incomplete || is_source_without_marker(context, *own);
     if ((handed || !leaves_lead_to_others(context, election.winner, lost_at)) &&
         may_ask_now(context, election, lost_at)) {
         if (state.vetoed) context.say(Rule::hook_vetoed, local.node, {{"message", *state.vetoed}});

@@ -297,11 +297,13 @@ void without_primary(DecisionContext& context, bool sync_ready) {
         if (state.vetoed) context.say(Rule::hook_vetoed, local.node, {{"message", *state.vetoed}});
         if (policy.mode == FailoverMode::manual && !handed)
             context.say(Rule::manual_mode, local.node);
-        else if (may_lead(context) && sync_ready)
+        else if (may_lead(context) && sync_ready && !catch_up_without_promises(context))
             context.act(ActionKind::promote, local.node);
     } else if (election.winner) {
         wish(context, LeaseWishKind::none);  // its turn, not ours
         catch_up_if_cut_off(context, *view.find(*election.winner));
+    } else if (context.decision.says.abstains) {
+        catch_up_without_promises(context);
     }
     const bool seeks = context.decision.wish.kind == LeaseWishKind::seek;
     context.decision.wish.soon = seeks && handed;

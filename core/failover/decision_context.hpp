@@ -90,6 +90,19 @@ void promise_without_data(DecisionContext& context);
 // (contact.cpp).
 std::optional<BootTime> primary_expected_until(const DecisionContext& context);
 
+// --- WAL that only a standby has which is never promoted (catch_up.cpp)
+
+// A cascaded standby acknowledges nothing to a primary, so this stream breaks no promise.
+bool follows_unpromotable(const DecisionContext& context);
+// Returns true if the candidate follows such a standby, or is repaired from it, before it asks for promises.
+bool catch_up_before_asking(DecisionContext& context, const Progress& own);
+// The same without sync.strict. Returns true while its promotion has to wait for that.
+bool catch_up_without_promises(DecisionContext& context);
+// The local standby is such a one, but without a promotion marker no candidate can learn the term of its WAL.
+bool is_source_without_marker(const DecisionContext& context, const Progress& own);
+// Catches up with an unusable data directory. Returns true if the repair continues.
+bool continue_repair_from_standby(DecisionContext& context);
+
 // Fences a running rejoin whose source is no longer the primary (repair.cpp).
 void abandon_hopeless_rejoin(DecisionContext& context);
 // Both return true if they decided on an action (stuck_server.cpp).

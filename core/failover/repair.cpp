@@ -47,7 +47,11 @@ void abandon_hopeless_rejoin(DecisionContext& context) {
     // The local server counts too: it runs while a clone is made beside it.
     const bool has_candidate =
         std::ranges::any_of(view.nodes, [](const Observation& node) { return accepts_as(Role::standby, node); });
-    const bool is_lost = state.no_primary_since && view.at >= *state.no_primary_since + policy.lease_ttl;
+    const auto* source = view.find(*state.rejoin_source);
+    const bool is_catching_up =
+        source != nullptr && accepts_as(Role::standby, *source) && policy.find(source->node)->nofailover;
+    const bool is_lost =
+        !is_catching_up && state.no_primary_since && view.at >= *state.no_primary_since + policy.lease_ttl;
     if (!is_replaced && !(is_lost && has_candidate)) return;
 
     context.say(Rule::rejoin_source_lost, state.rejoin_source);

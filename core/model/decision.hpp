@@ -71,6 +71,7 @@ enum class Rule {
     vote_needed,
     candidate_lacks_wal,
     rejoin_source_lost,
+    repair_from_standby,
     primary_may_return,
     // election
     failover_after_running,

@@ -118,6 +118,8 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
      "{node|this node} is under repair and promises nothing, because no standby is known to have all commits that it "
      "had acknowledged[, which is WAL up to {lsn} of term {term}]"},
     {Rule::rejoin_source_lost, "the rejoin is abandoned, because {node|its source} is no longer the primary"},
+    {Rule::repair_from_standby,
+     "this node is repaired from {node|a standby}, which has the newest WAL but is never promoted"},
     {Rule::primary_may_return,
      "the last primary may only be stalled or cut off, so the election waits for it[, {left_ms} left]"},
     {Rule::failover_after_running, "waiting for timing.failover_after before an election[, {left_ms} left]"},

@@ -109,6 +109,44 @@ class Repair(RepairScenario):
             self.assertIs(self.cluster.healthy(60), third)
 
 
+class UnpromotableSource(RepairScenario):
+    """The newest WAL is left only on a standby with nofailover."""
+
+    def setUp(self):
+        super().setUp()
+        self.successor, self.source = self.standbys
+        self.cluster.pgcm(self.primary, "alter", self.source.name, "nofailover=true").expect(0)
+        self.addCleanup(lambda: self.cluster.pgcm(self.primary, "alter", self.source.name, "nofailover=false"))
+
+    def assert_first_primary_takes_over(self, clients):
+        clients.wait_rows(20, self.primary, 90)
+        self.assertEqual(self.source.role(), "standby")
+        self.cluster.start_agents(self.successor)
+        self.assertIs(self.cluster.healthy(60), self.primary)
+
+    def test_a_diverged_candidate_is_rewound_from_it(self):
+        with self.application() as clients:
+            self.lose_diverged(self.primary)
+            clients.wait_rows(20, self.successor)
+            self.cluster.lose_host(self.successor)
+
+            self.cluster.start_agents(self.primary)
+            self.assert_first_primary_takes_over(clients)
+        self.assertNotIn("pg_basebackup", self.primary.log())
+
+    def test_an_interrupted_repair_continues_from_it(self):
+        with self.application() as clients:
+            self.lose_diverged(self.primary)
+            clients.wait_rows(20, self.successor)
+            self.boot_with_held_rewind(self.primary)
+
+            self.cluster.lose_host(self.successor)
+            until("the rewind is abandoned", lambda: "rejoin_source_lost" in self.primary.log()
+                  or "rejoin is abandoned" in self.primary.log(), 60)
+            self.held.release()
+            self.assert_first_primary_takes_over(clients)
+
+
 class RecycledWalScenario(RepairScenario):
     def leave_behind(self, standby):
         """The standby is down while the others write more WAL than their slots retain."""

@@ -130,7 +130,8 @@ class Agent {
 
     void promote(std::function<void(const Error*)> done);
     void await_promotion(std::function<void(const Error*)> done, int polls);
-    void rejoin(int to, std::function<void(const Error*)> done);
+    bool can_be_copied(const Server& source) const;
+    void rejoin(int to, bool accepts_standby, std::function<void(const Error*)> done);
     void copy_from(int to, const std::function<void(const Error*)>& done, std::function<void()> copied);
     void rewind_in_place(int to, const std::function<void(const Error*)>& done);
     void clone_beside(int to, std::function<void(const Error*)> done);
@@ -167,6 +168,7 @@ class Agent {
     BootTime written_by_{};  // all that was given to the disk so far
     std::deque<std::function<void()>> writes_;
     bool fencing_ = false;
+    bool rejoins_standby_ = false;  // the source of the running rejoin may be a standby
     bool at_work_ = false;
     unsigned work_ = 0;  // changes when a piece of work begins and when it ends
     std::function<void(const Error*)> ends_work_;

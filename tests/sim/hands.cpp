@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "agent.hpp"
+#include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
 #include "observe.hpp"
 
@@ -75,7 +76,8 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
         case ActionKind::start_as_standby: return start_server(true, std::move(done));
         case ActionKind::promote: return promote(std::move(done));
         case ActionKind::mark: return await_promotion(std::move(done), 0);
-        case ActionKind::rejoin: return rejoin(number_of(*action.node), std::move(done));
+        case ActionKind::rejoin:
+            return rejoin(number_of(*action.node), action.value == failover::from_standby, std::move(done));
         case ActionKind::follow:
             return step(8ms, [this, done, to = number_of(*action.node), compares = action.value.empty()] {
                 auto& server = world_.server(node_);

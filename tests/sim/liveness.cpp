@@ -31,10 +31,14 @@ void World::jam_server(FaultKind kind, int node) {
     s.orphaned = true;
 }
 
+static bool has_current_marker(const World& world, const Server& server) {
+    const auto marker = server.mark();
+    return marker && world.marks[static_cast<std::size_t>(*marker)].timeline == server.timeline;
+}
+
 // Its newest WAL lacks the promotion marker, and none of the others has kept the WAL to compare it with.
 static bool has_unknowable_term(const World& world, const Server& server, const std::vector<const Server*>& others) {
-    const auto marker = server.mark();
-    if (marker && world.marks[static_cast<std::size_t>(*marker)].timeline == server.timeline) return false;
+    if (has_current_marker(world, server)) return false;
     return std::ranges::all_of(
         others, [&](const Server* other) { return other == &server || other->oldest_kept > server.wal.size(); });
 }
@@ -44,6 +48,12 @@ bool World::could_lose_commit() const {
     std::vector<const Server*> intact;
     for (int i = 0; i < nodes(); ++i)
         if (!host(i).abandoned && !server(i).rewinding) intact.push_back(&server(i));
+
+    // No candidate can tell whether the WAL of such a standby is of a later promotion than its own.
+    const auto is_source_without_marker = [&](const Server* s) {
+        return Setting::has(setting.nofailover + setting.maintenance, s->number) && !has_current_marker(*this, *s);
+    };
+    if (std::ranges::any_of(intact, is_source_without_marker)) return true;
 
     // Without sync.strict a primary acknowledges alone, so the newest timeline may be on an abandoned host only.
     if (!setting.strict) {

@@ -24,10 +24,16 @@ bool have_other_wal(const Server& one, const Server& other) {
 
 }  // namespace
 
-void Agent::rejoin(int to, std::function<void(const Error*)> done) {
+bool Agent::can_be_copied(const Server& source) const {
+    return source.writable() || (rejoins_standby_ && source.state == ServerState::up);
+}
+
+void Agent::rejoin(int to, bool accepts_standby, std::function<void(const Error*)> done) {
+    rejoins_standby_ = accepts_standby;
     // Nothing is touched before the source has answered.
     const auto& source = world_.server(to);
-    if (!world_.linked(node_, to) || !world_.linked(to, node_) || !world_.may_connect(node_, to) || !source.writable())
+    if (!world_.linked(node_, to) || !world_.linked(to, node_) || !world_.may_connect(node_, to) ||
+        !can_be_copied(source))
         return step(20ms, [done] { done(&source_lost); });
 
     const auto& own = world_.server(node_);
@@ -46,7 +52,7 @@ void Agent::rejoin(int to, std::function<void(const Error*)> done) {
     if (own.state == ServerState::down) return step(5ms, rewind);
     if (lacks_only_recycled_wal(own, source)) return clone_beside(to, std::move(done));
 
-    if (!own.primary && !by_hand) world_.rebuild_asked(node_, to);
+    if (!own.primary && !by_hand && !accepts_standby) world_.rebuild_asked(node_, to);
     world_.stop_server(node_, false, mine(of_this_work(rewind)));
 }
 
@@ -60,7 +66,7 @@ void Agent::copy_from(int to, const std::function<void(const Error*)>& done, std
         if (is_slow && !world_.reaches(node_, to)) return step(keepalive_timeout, [done] { done(&source_lost); });
 
         const bool restarted = is_slow && source.life != life;
-        if (!world_.reaches(node_, to) || !source.writable() || restarted) return done(&source_lost);
+        if (!world_.reaches(node_, to) || !can_be_copied(source) || restarted) return done(&source_lost);
         copied();
     });
 }

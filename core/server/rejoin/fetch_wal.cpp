@@ -7,6 +7,12 @@ namespace pgcm::server {
 
 // A position on the primary's disk beyond all WAL that it has inserted so far.
 asio::awaitable<Result<Lsn>> Rejoin::flush_primary_wal() {
+    if (facts_.in_recovery) {
+        const auto replayed = co_await primary_.get("query", "SELECT pg_catalog.pg_last_wal_replay_lsn()");
+        if (!replayed) co_return fail(replayed.error());
+        co_return parse_lsn(replayed->single().value_or("")).value_or(Lsn{});
+    }
+
     // A commit without other WAL waits for no standby, and makes the WAL writer flush.
     const auto inserted =
         co_await primary_.get("query", "SELECT pg_catalog.pg_current_wal_insert_lsn(), pg_catalog.txid_current()");

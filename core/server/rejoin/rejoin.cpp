@@ -70,12 +70,19 @@ Done Rejoin::look() {
     if (!facts) co_return fail(facts.error());
     facts_ = *facts;
     if (facts_.in_recovery && request_.accepts_standby)
-        facts_.timeline = facts_.control_timeline;
+        facts_.timeline = request_.standby_timeline ? request_.standby_timeline : facts_.control_timeline;
     else if (facts_.in_recovery)
         co_return fail(ErrorCode::refused, primary_.called() + " is a standby itself",
                        "name the primary with --to NODE");
     if (!facts_.timeline || facts_.system_identifier == 0)
         co_return fail(primary_.called() + " did not report its timeline and system identifier");
+    if (facts_.in_recovery && request_.standby_timeline) {
+        // A clone begins at the last restartpoint, which should be on the timeline that it is to follow.
+        (void)co_await checkpoint(primary_);
+        const auto replayed = co_await flush_primary_wal();
+        if (!replayed) co_return fail(replayed.error());
+        facts_.lsn = *replayed;
+    }
     co_await read_history();
     const auto mark = co_await primary_.ask(postgres::read_setting(postgres::mark_setting));
     if (mark) mark_ = mark->single().value_or("");

@@ -117,7 +117,8 @@ Detail Rejoin::checkpoint_primary() {
         const auto facts = co_await facts_of(primary_);
         if (!facts) co_return fail(facts.error());
         if (facts->timeline == facts_.timeline) facts_.lsn = facts->lsn;  // pg_rewind copies the WAL before it
-        if (facts->control_timeline && facts->control_timeline == facts->timeline)
+        const auto timeline = facts_.in_recovery ? facts_.timeline : facts->timeline;
+        if (facts->control_timeline && facts->control_timeline == timeline)
             co_return written ? "done" : "it has had one since its promotion; " + trouble;
         const bool checkpointing = co_await primary_is_checkpointing();
         if (checkpointing) deadline = std::min<BootTime>(limit, clock.now() + site_.follow_check_after);

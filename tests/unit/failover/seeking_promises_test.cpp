@@ -40,6 +40,7 @@ TEST_F(TheCandidatesTerm, ExceedsTheVotesOfOtherAgents) {
 TEST_F(TheCandidatesTerm, ExceedsEveryPromotionMarker) {
     policy.nodes[2].nofailover = true;
     c().mark->term = 6;
+    b().upstream = Address{"c", 5432};  // it catches up from there first
     EXPECT_EQ(decide().promises, promise(7, "b"));
 }
 
