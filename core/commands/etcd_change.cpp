@@ -33,22 +33,6 @@ asio::awaitable<Result<void>> check_proposed_etcd(const config::Config& current,
     co_return Result<void>{};
 }
 
-int etcd_votes_during(const config::Config& current, const config::Config& target, const View& view) {
-    const auto votes = current.lease.etcd.votes;
-    const auto fewer = std::max(config::intended_etcd_votes(target), 1);
-    if (votes <= fewer) return votes;
-    if (target.lease.etcd.votes == 0) return fewer;
-
-    // With several nodes down, the primary may need all votes of etcd until one of those nodes is removed.
-    auto voters = view.voters();
-    const auto surplus = config::etcd_voters(current);
-    std::erase_if(voters, [&](const Observation* voter) {
-        return std::find(surplus.begin() + fewer, surplus.end(), voter->node) != surplus.end();
-    });
-    const auto reachable = std::ranges::count(voters, Reach::accepting, &Observation::reach);
-    return reachable >= majority_of(voters.size()) ? fewer : votes;
-}
-
 Policy policy_with_etcd_votes(const config::Config& config, int most) {
     auto policy = config.policy;
     policy.witnesses.resize(config.witnesses.size() +
@@ -56,10 +40,8 @@ Policy policy_with_etcd_votes(const config::Config& config, int most) {
     return policy;
 }
 
-Result<config::Config> with_etcd_votes_nearer(config::Config config, int votes) {
-    auto& present = config.lease.etcd.votes;
-    present = std::clamp(votes, present - 1, present + 1);
-
+Result<config::Config> with_etcd_votes(config::Config config, int votes) {
+    config.lease.etcd.votes = votes;
     const auto members = config::members_of(config, config.policy.members);
     if (!members) return fail(members.error());
     return configuration_with(config, *members);

@@ -12,12 +12,8 @@ bool proposes_etcd(const config::Config& current, const config::Config& next);
 asio::awaitable<Result<void>> check_proposed_etcd(const config::Config& current, const config::Config& next,
                                                   std::string system);
 
-// How many votes etcd is to have when the change to `target` is made. It gives up votes first and gains them
-// afterwards, so that the other voters are a majority at every moment.
-int etcd_votes_during(const config::Config& current, const config::Config& target, const View& view);
 Policy policy_with_etcd_votes(const config::Config& config, int most);
 
-// The configuration with one vote more or less in etcd, towards `votes`.
-Result<config::Config> with_etcd_votes_nearer(config::Config config, int votes);
+Result<config::Config> with_etcd_votes(config::Config config, int votes);
 
 }  // namespace pgcm::commands

@@ -16,6 +16,7 @@
 #include "etcd/setup.hpp"
 #include "failover/membership/change.hpp"
 #include "failover/membership/change_checks.hpp"
+#include "failover/membership/etcd_vote_change.hpp"
 #include "failover/membership/members.hpp"
 #include "model/login.hpp"
 #include "monitor/observer.hpp"
@@ -38,8 +39,9 @@ class MembersCommand {
 
         auto done = co_await load_membership();
         if (done) done = co_await check_member_exists();
-        if (done) done = co_await carry_out_request();
-        if (done) done = co_await balance_etcd_votes();
+        if (done) done = co_await check_request();
+        if (done && request_.dry_run) done = co_await run_steps();
+        if (done && !request_.dry_run) done = co_await carry_out_request();
         if (!done) co_return fail(done.error());
         co_return answer_;
     }
@@ -85,42 +87,40 @@ class MembersCommand {
         return {io_.get_executor(), resolver_, config_.reach(*config_.find(node)), node.str(), config_.command_timeout};
     }
 
-    Outcome carry_out_request() {
+    Outcome check_request() {
         auto done = plan_request();
         if (done) done = co_await check_connections();
         if (done) done = co_await require_pooler_files();
         if (done) done = co_await check_cluster();
         if (done && request_.agree && !request_.dry_run)
             done = request_.agree(summary_ + consequences(config_.policy, target_.policy));
-        if (!done) co_return done;
+        co_return done;
+    }
 
-        const bool drops_etcd = config_.lease.etcd.votes > 0 && target_.lease.etcd.votes == 0;
-        const auto votes = etcd_votes_during(original_, target_, answer_.view);
-        if (config_.lease.etcd.votes > votes && !request_.dry_run) {
-            while (done && config_.lease.etcd.votes > votes) done = co_await change_etcd_votes(votes);
-            if (done) done = plan_request();
+    Outcome carry_out_request() {
+        using Votes = failover::EtcdVoteChange;
+        Votes votes{config_.lease.etcd.votes, config::intended_etcd_votes(target_), answer_.view};
+        for (bool is_planned = true;; is_planned = false) {
+            const auto instruction = votes.advance(config_.lease.etcd.votes, answer_.view);
+            if (std::holds_alternative<Votes::Done>(instruction)) co_return Result<void>{};
+
+            const auto* wanted = std::get_if<Votes::SetVotes>(&instruction);
+            auto work = wanted != nullptr ? change_etcd_votes(wanted->votes) : make_requested_change(is_planned);
+            if (auto done = co_await std::move(work); !done) co_return done;
         }
+    }
+
+    Outcome make_requested_change(bool is_planned) {
+        auto done = is_planned ? Result<void>{} : plan_request();
+        const bool drops_etcd = config_.lease.etcd.votes > 0 && target_.lease.etcd.votes == 0;
         if (done) done = co_await run_steps();
         // An etcd that is lost for good must not keep the cluster from leaving it.
-        if (done && drops_etcd && !request_.dry_run) (void)co_await etcd::release_name(original_, stored_.edition);
+        if (done && drops_etcd) (void)co_await etcd::release_name(original_, stored_.edition);
         co_return done;
     }
 
-    // A new vote of an etcd that is down could cost the primary its majority. The next command continues then.
-    Outcome balance_etcd_votes() {
-        const auto intended = config::intended_etcd_votes(config_);
-        auto done = Result<void>{};
-        while (done && !request_.dry_run && config_.lease.etcd.votes != intended) {
-            const bool etcd_answers = answer_.view.witnesses.back().reach == Reach::accepting;
-            if (config_.lease.etcd.votes < intended && !etcd_answers) break;
-            done = co_await change_etcd_votes(intended);
-        }
-        co_return done;
-    }
-
-    // By one vote.
     Outcome change_etcd_votes(int votes) {
-        auto target = with_etcd_votes_nearer(intended_configuration(config_, config::transition_of(stored_)), votes);
+        auto target = with_etcd_votes(intended_configuration(config_, config::transition_of(stored_)), votes);
         if (!target) co_return fail(target.error());
         auto done = plan(std::move(*target));
         if (!done) co_return done;
@@ -225,8 +225,9 @@ class MembersCommand {
         auto target = requested_configuration(current, request_);
         if (!target) return fail(target.error());
 
-        const auto votes = std::max(etcd_votes_during(current, *target, answer_.view), 1);
-        return plan(std::move(*target), votes);
+        const auto votes =
+            failover::etcd_votes_during(current.lease.etcd.votes, config::intended_etcd_votes(*target), answer_.view);
+        return plan(std::move(*target), std::max(votes, 1));
     }
 
     // As if etcd had no more than so many votes, before and after.

@@ -5,6 +5,7 @@
 
 #include "agent.hpp"
 #include "failover/membership/change.hpp"
+#include "failover/membership/etcd_vote_change.hpp"
 #include "observe.hpp"
 
 namespace pgcm::sim {
@@ -87,9 +88,27 @@ struct World::Change {
     bool killed = false;
     Members list;  // the newest version
     Members original, target;
+    Members requested;  // differs from the target while etcd's votes change
+    std::optional<failover::EtcdVoteChange> etcd_votes;
     int primary = 0;
     unsigned life = 0;  // of the primary: with it the command's session ends
     std::optional<failover::MembershipChange> machine;
+
+    // Makes this the change of one vote in etcd, if that comes next. Returns false when the command is done.
+    bool follow_etcd_votes(const World& world, const View& view) {
+        using Votes = failover::EtcdVoteChange;
+        const auto present = static_cast<int>(list.witnesses.size());
+        if (!etcd_votes) etcd_votes.emplace(present, static_cast<int>(requested.nodes.size()) - 1, view);
+
+        const auto instruction = etcd_votes->advance(present, view);
+        if (const auto* wanted = std::get_if<Votes::SetVotes>(&instruction)) {
+            of_witness = true;
+            adds = wanted->votes > present;
+            node = world.nodes() + std::min(wanted->votes, present);
+            target = with_witness(original, node, adds, world.setting);
+        }
+        return !std::holds_alternative<Votes::Done>(instruction);
+    }
 
     Policy policy(const World& world) const {
         auto plain = list;
@@ -144,14 +163,15 @@ void World::kill_change(Time repeat_after) {
         const auto change = holder.lock();
         if (!change) continue;
         change->killed = true;
-        schedule.after(repeat_after, [this, order = change->order, node = change->host, target = change->target] {
+        schedule.after(repeat_after, [this, order = change->order, node = change->host, target = change->requested] {
             if (!healed_) start_change(order, node, target);
         });
     }
 }
 
-// `interrupted` is the target of the same command, when it is run again.
-void World::start_change(const Fault& fault, int node, const std::optional<Members>& interrupted) {
+// `interrupted` is the target of the same command, when it is run again or continues with its `etcd_votes`.
+void World::start_change(const Fault& fault, int node, const std::optional<Members>& interrupted,
+                         const std::optional<failover::EtcdVoteChange>& etcd_votes) {
     if (node >= nodes() || !host(node).on || host(node).paused > 0 || host(node).lost) return;
     const auto change = std::make_shared<Change>();
     auto& c = *change;
@@ -184,19 +204,33 @@ void World::start_change(const Fault& fault, int node, const std::optional<Membe
     c.life = server(c.primary).life;
     if (changes_voters && c.primary == c.node) return;
     if (const auto other = turns_[c.primary].lock(); other && other->life == c.life) return;  // busy
+
+    c.requested = c.target;
+    c.etcd_votes = etcd_votes;
+    if (setting.etcd && changes_voters && !c.of_witness && !c.follow_etcd_votes(*this, view)) return;
     turns_[c.primary] = change;
+    begin_change(change);
+}
+
+void World::begin_change(const Changing& change) {
+    auto& c = *change;
+    const auto& fault = c.order;
+    const int node = c.host;
+    const bool changes_voters = fault.kind == FaultKind::change_members;
+    const bool adds_witness = c.of_witness && c.adds && !c.etcd_votes;
 
     c.machine.emplace(failover::ChangeRequest{.current = c.policy(*this),
                                               .target = policy_of(setting, node, c.target),
                                               .primary = node_name(c.primary),
                                               .unfinished = c.list.transition,
-                                              .needs_upgraded_agents = !changes_voters || (c.of_witness && c.adds),
+                                              .needs_upgraded_agents = !changes_voters || adds_witness,
                                               .drops_slot = changes_voters && !c.of_witness && !c.adds,
-                                              .timeout = patience});
+                                              .timeout = patience,
+                                              .tests_logins = c.etcd_votes ? std::optional{false} : std::nullopt});
     note("by hand " + name_of_host(node) +
          (changes_voters ? (c.adds ? " adds " : " removes ") + name_of_host(c.node)
                          : " changes " + std::string{name_of(static_cast<RuleChange>(fault.other))}));
-    if (!c.adds || (c.of_witness && c.list.has(c.node)))
+    if (!c.adds || (c.of_witness && (!adds_witness || c.list.has(c.node))))
         advance(change);
     else if (c.of_witness)
         prepare_witness(change);
@@ -293,6 +327,10 @@ void World::finish(const Changing& change) {
     if (succeeded) note("the change is complete");
     const bool adds_node = change->adds && !change->of_witness;
     if (adds_node && change->list.has(change->node) && (succeeded || dice.chance(0.5))) begin_agent(change->node);
+    if (succeeded && change->etcd_votes)
+        later(change->host, 1ms,
+              [this, order = change->order, host = change->host, requested = change->requested,
+               votes = change->etcd_votes] { start_change(order, host, requested, votes); });
     if (!succeeded || setting.strict || !change->policy(*this).sync_strict) return;
 
     // The guarantee begins, and covers all earlier commits that the primary has.

@@ -410,6 +410,32 @@ void draw_etcd_faults(Scenario& scenario, Time until) {
     }
 }
 
+// Nodes come and go, and etcd's votes with them. Most faults strike during such a command, or kill it.
+Scenario draw_etcd_votes(std::uint64_t seed) {
+    Dice dice{seed ^ 0xE7CD07E5};
+    Scenario scenario;
+    scenario.seed = seed;
+    auto& s = scenario.setting = draw_setting(dice, false);
+    s.nodes = pick(dice, std::vector{3, 4, 4});
+    s.witnesses = s.nodes - 1;
+    s.etcd = true;
+    s.outside = {static_cast<char>('a' + s.nodes - 1), static_cast<char>('a' + s.nodes + s.witnesses - 1)};
+
+    Time at = 2500ms;
+    for (int changes = 1 + dice.below(3); changes > 0; --changes) {
+        const int node = dice.chance(0.7) ? s.nodes - 1 : dice.below(s.nodes);
+        scenario.faults.push_back({at, FaultKind::change_members, dice.below(s.nodes), node, 0s});
+        draw_faults_of_change(scenario, dice, at);
+        if (dice.chance(0.5))
+            scenario.faults.push_back({at + dice.between(0s, 4 * s.ttl), FaultKind::kill_command, 0, 0, 500ms});
+        at += dice.between(8s, 20s);
+    }
+    draw_etcd_faults(scenario, at);
+    std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
+    scenario.heals_at = at + 2s;
+    return scenario;
+}
+
 Setting draw_liveness_setting(Dice& dice) {
     auto s = draw_new_cluster(dice);
     s.liveness = true;
@@ -461,6 +487,7 @@ Scenario draw_liveness(std::uint64_t seed) {
     }
     std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
     scenario.heals_at = scenario.faults.back().at + 1s;
+    if (s.nodes > 2 && dice.chance(0.25)) draw_unpromotable(scenario);
     return scenario;
 }
 
@@ -538,6 +565,7 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
     if (worlds == Worlds::growing) return draw_growing(seed);
     if (worlds == Worlds::witnessed) return draw_witnessed(seed);
     if (worlds == Worlds::reconfigured) return draw_reconfigured(seed);
+    if (worlds == Worlds::etcd && seed % 5 == 1) return draw_etcd_votes(seed);
     if (worlds == Worlds::etcd && seed % 5 == 0) {
         auto scenario = draw_witnessed(seed);
         scenario.setting.etcd = true;

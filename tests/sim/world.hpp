@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "failover/membership/etcd_vote_change.hpp"
 #include "model/decision.hpp"
 #include "model/transition.hpp"
 #include "model/view.hpp"
@@ -203,7 +204,9 @@ class World {
     void at_command(const Changing& change, Time delay, std::function<void(const Changing&)> what);
     void prepare_copy(const Changing& change);
     void prepare_witness(const Changing& change);
-    void start_change(const Fault& fault, int node, const std::optional<Members>& interrupted);
+    void start_change(const Fault& fault, int node, const std::optional<Members>& interrupted,
+                      const std::optional<failover::EtcdVoteChange>& etcd_votes = {});
+    void begin_change(const Changing& change);
     void kill_change(Time repeat_after);
     void advance(const Changing& change);
     void write_list(const Changing& change, const Members& list);
