@@ -43,8 +43,16 @@ bool expects_later_promotion(const State& state, Term source) {
     return (state.follows && state.follows->term > source) || (state.promotes && state.promotes->term > source);
 }
 
+// The source may have dropped the slot of this node, or the WAL that it needs.
+bool is_stream_overdue(const DecisionContext& context, const Observation& source) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    return !receives_from(local, *policy.find(source.node)) &&
+           view.at >= state.no_primary_since.value_or(view.at) + policy.follow_check_after;
+}
+
 bool decide_to_follow(DecisionContext& context, const Observation& source) {
-    if (points_at(context.local, *context.policy.find(source.node))) return false;
+    if (points_at(context.local, *context.policy.find(source.node)) && !is_stream_overdue(context, source))
+        return false;
     if (waits_after_failure(context, ActionKind::follow)) return false;
 
     context.act(ActionKind::follow, source.node);
@@ -57,9 +65,11 @@ void decide_to_rejoin(DecisionContext& context, const Observation& source) {
 }
 
 bool decide_to_join_history(DecisionContext& context, const Observation& source) {
-    const bool has_diverged =
-        context.state.parted_from == source.node || diverged(context.local, source).value_or(false);
-    if (!has_diverged) return decide_to_follow(context, source);
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const bool has_diverged = state.parted_from == source.node || diverged(local, source).value_or(false);
+    const bool cannot_stream =
+        is_stream_overdue(context, source) && state.not_before.contains(std::string(name_of(ActionKind::follow)));
+    if (!has_diverged && !cannot_stream) return decide_to_follow(context, source);
 
     context.decision.says.abstains = !context.policy.managed;
     if (context.policy.managed) decide_to_rejoin(context, source);
@@ -75,7 +85,9 @@ bool follows_unpromotable(const DecisionContext& context) {
 }
 
 bool catch_up_before_asking(DecisionContext& context, const Progress& own) {
-    if (const auto* ahead = unpromotable_ahead(context, own.term)) return decide_to_follow(context, *ahead);
+    // A clone has only what its source has replayed, and this node may have acknowledged all of its own WAL.
+    if (const auto* ahead = unpromotable_ahead(context, own.term))
+        return ahead->replayed >= own.lsn ? decide_to_join_history(context, *ahead) : decide_to_follow(context, *ahead);
 
     const auto* source = latest_source(context);
     if (source == nullptr || term_of(*source) <= own.term) return false;

@@ -181,6 +181,21 @@ class RecycledWal(RecycledWalScenario):
             self.assertIs(self.cluster.healthy(60), second)
 
 
+class RecycledWalOfAnUnpromotableSource(RecycledWalScenario):
+    def test_the_only_candidate_is_cloned_from_it(self):
+        source, candidate = self.standbys
+        self.cluster.pgcm(self.primary, "alter", source.name, "nofailover=true").expect(0)
+        with self.application() as clients:
+            self.leave_behind(candidate)
+            self.cluster.lose_host(self.primary)
+            self.cluster.start_agents(candidate)
+            clients.wait_rows(20, candidate, 120)
+            self.assertIn("pg_basebackup", candidate.log())
+
+            self.cluster.start_agents(self.primary)
+            self.assertIs(self.cluster.healthy(60), candidate)
+
+
 class Standstill(RecycledWalScenario):
     def test_no_election_without_the_commits_that_a_repair_has_overwritten(self):
         first, (second, third) = self.primary, self.standbys

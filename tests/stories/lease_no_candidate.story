@@ -12,11 +12,13 @@ at 16s ask b
 at 17s b network=up
 at 17s ask b stale c=3s
 ----
-at 14s ask b: nothing
+at 14s ask b: follow c
     no_primary
-    lag_over_max  b  lag_bytes 4096, max_lag_bytes 1024
+    lag_over_max    b  lag_bytes 4096, max_lag_bytes 1024
+    better_standby  b  best c
   holds no vote
   says abstains
+  look again in 50ms
   candidates
     -  a  not_accepting  reach silent, message 'timeout expired'
     -  b  lag_over_max   lag_bytes 4096, max_lag_bytes 1024

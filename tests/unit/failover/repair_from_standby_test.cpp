@@ -40,6 +40,31 @@ TEST_F(LaterPromotion, RepairsACandidateThatHasDiverged) {
     EXPECT_FALSE(status().abstains);
 }
 
+TEST_F(LaterPromotion, IsFollowedAgainIfNoStreamBeginsAndClonedIfThatFails) {
+    b().upstream = Address{"c", 5432};
+    pass(policy.follow_check_after - 1ms);
+    EXPECT_EQ(actions(), nothing);
+    pass(1ms);
+    EXPECT_EQ(actions(), follows_c);
+
+    state.not_before["follow"] = view.at + 1s;
+    EXPECT_EQ(actions(), rejoins_c);
+
+    stream(b(), "c");
+    EXPECT_EQ(actions(), nothing);
+}
+
+TEST_F(LaterPromotion, SoIsTheSamePromotionOnceTheSourceHasReplayedAllLocalWal) {
+    c().timeline = the_mark.timeline;
+    c().mark = the_mark;
+    c().received = Lsn{wal_end.value + 1};
+    state.parted_from = called("c");
+    EXPECT_EQ(actions(), rejoins_c);
+
+    c().replayed = Lsn{wal_end.value - 1};
+    EXPECT_EQ(actions(), follows_c);
+}
+
 TEST_F(LaterPromotion, LeavesAnUnmanagedServerToTheOperator) {
     diverge();
     policy.managed = false;
@@ -233,7 +258,7 @@ TEST_F(Relaxed, TheCandidateGetsTheNewestWalFirstButDoesNotWaitForEver) {
     EXPECT_TRUE(says_rule(Rule::better_standby));
     EXPECT_EQ(decide().look_again_at, view.at + 50ms);
 
-    b().upstream = Address{"c", 5432};
+    stream(b(), "c");
     wait(policy.primary_start_timeout - 1s - 1ms);
     EXPECT_EQ(decide().actions, nothing);
     wait(1ms);
