@@ -2,8 +2,8 @@
 #include <iostream>
 
 #include "commands/commands.hpp"
-#include "commands/preconditions.hpp"
 #include "exit.hpp"
+#include "operation/preconditions.hpp"
 #include "options.hpp"
 #include "os/terminal.hpp"
 #include "output/human.hpp"
@@ -135,7 +135,7 @@ Result<int> rebuild(const std::string& node, bool restarts, const ChangeOptions&
     const auto name = node_named(node, *config);
     if (!name) return fail(name.error());
     const auto title = (restarts ? "restart " : "rebuild ") + name->str();
-    if (auto locked = flags.lock_cluster(*config, title, commands::check_no_rebuild); !locked)
+    if (auto locked = flags.lock_cluster(*config, title, operation::check_no_rebuild); !locked)
         return fail(locked.error());
 
     commands::RebuildOptions wanted{*name, restarts, flags.dry_run, progress(options), {}};

@@ -3,10 +3,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "agent/pooler/files.hpp"
-#include "commands/blocking_cluster.hpp"
 #include "commands/client_configuration.hpp"
 #include "commands/pooler_files.hpp"
+#include "node/pooler/files.hpp"
+#include "operation/blocking_cluster.hpp"
 #include "options.hpp"
 #include "os/files.hpp"
 #include "os/user.hpp"
@@ -89,19 +89,19 @@ Result<int> print_haproxy(const std::string& bind, const Options& options) {
 }
 
 struct PgbouncerArguments {
-    agent::PoolerLayout layout;
+    node::PoolerLayout layout;
     std::optional<std::string> output;
     std::vector<std::string> kept;
     ChangeOptions flags;
 };
 
-Result<void> check_layout(const agent::PoolerLayout& layout) {
+Result<void> check_layout(const node::PoolerLayout& layout) {
     const auto has_control = [](const std::string& text) {
         return text.empty() || std::ranges::any_of(text, [](unsigned char c) { return c < 0x20; });
     };
     if (!is_absolute(layout.directory) || has_control(layout.directory))
         return fail(ErrorCode::usage, "--dir must be an absolute path", "for example /etc/pgbouncer");
-    const auto is_name = [](const std::string& name) { return name == "*" || agent::is_pooler_database_name(name); };
+    const auto is_name = [](const std::string& name) { return name == "*" || node::is_pooler_database_name(name); };
     if (!std::ranges::all_of(layout.databases, is_name))
         return fail(ErrorCode::usage, "--database: PgBouncer's file takes only letters, digits and _.- in a name",
                     "leave --database out: then every database is served");
@@ -109,20 +109,20 @@ Result<void> check_layout(const agent::PoolerLayout& layout) {
 }
 
 // What becomes of each entry of pgbouncer.ini.
-std::vector<Step> entry_steps(const agent::PoolerLayout& layout, const std::string& directory, StepState state) {
+std::vector<Step> entry_steps(const node::PoolerLayout& layout, const std::string& directory, StepState state) {
     if (!layout.site)
-        return {commands::step_of("entries", "keep the entries of pgbouncer.ini", StepState::skipped,
-                                  directory + " has none, so these files fit only that of `pgcm config pgbouncer`")};
+        return {operation::step_of("entries", "keep the entries of pgbouncer.ini", StepState::skipped,
+                                   directory + " has none, so these files fit only that of `pgcm config pgbouncer`")};
 
     std::vector<Step> steps;
     for (const auto& entry : layout.site->following)
-        steps.push_back(commands::step_of("follow", "let the entry " + entry.name + " follow the primary", state, ""));
+        steps.push_back(operation::step_of("follow", "let the entry " + entry.name + " follow the primary", state, ""));
     for (const auto& [name, address, ignored] : layout.site->staying)
         steps.push_back(
-            commands::step_of("keep",
-                              fmt::format("leave the entry {} at {}:{}", name,
-                                          address.host.empty() ? "the local socket" : address.host, address.port),
-                              state, ""));
+            operation::step_of("keep",
+                               fmt::format("leave the entry {} at {}:{}", name,
+                                           address.host.empty() ? "the local socket" : address.host, address.port),
+                               state, ""));
     return steps;
 }
 
@@ -143,14 +143,14 @@ Result<int> write_pgbouncer_files(PgbouncerArguments arguments, const config::Co
     std::ranges::for_each(entry_steps(layout, directory, state), add_step);
 
     auto done = report.dry_run ? Result<void>{} : make_directories(directory, 0755);
-    for (const auto& [name, text] : agent::pooler_route_files(config, layout)) {
+    for (const auto& [name, text] : node::pooler_route_files(config, layout)) {
         const auto path = directory + "/" + name;
         // An entry may hold a password. An existing file would keep its mode.
         const bool is_secret = text.find("password=") != std::string::npos;
         if (done && !report.dry_run && is_secret) done = remove_file(path);
         if (done && !report.dry_run) done = write_file(path, text, std::nullopt, is_secret ? 0600 : 0644);
         if (!done) return fail(done.error());
-        add_step(commands::step_of("write", "write " + path, state, ""));
+        add_step(operation::step_of("write", "write " + path, state, ""));
     }
     return tell_steps(report, options);
 }
@@ -162,11 +162,11 @@ Result<int> print_pgbouncer(const PgbouncerArguments& arguments, const Options& 
     if (arguments.output) return write_pgbouncer_files(arguments, *config, options);
 
     use_server_passwords(*config);
-    commands::BlockingCluster cluster{*config};
+    operation::BlockingCluster cluster{*config};
     cluster.probe();
     const auto initial = cluster.primary().value_or(config->policy.nodes.front().name);
-    auto files = agent::pooler_route_files(*config, arguments.layout);
-    const auto& main = files["pgbouncer.ini"] = agent::pooler_main_file(*config->find(initial), arguments.layout);
+    auto files = node::pooler_route_files(*config, arguments.layout);
+    const auto& main = files["pgbouncer.ini"] = node::pooler_main_file(*config->find(initial), arguments.layout);
     return options.json ? print_document({{"schema", "pgcm.client_files/1"}, {"files", files}}) : print(main);
 }
 

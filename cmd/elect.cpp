@@ -1,8 +1,8 @@
 #include "failover/elect.hpp"
 
-#include "agent/state_store.hpp"
 #include "commands/monitoring_host.hpp"
 #include "exit.hpp"
+#include "node/state_store.hpp"
 #include "output/guarantee.hpp"
 #include "output/human.hpp"
 #include "output/json.hpp"
@@ -99,7 +99,7 @@ Result<int> run(const ElectArguments& arguments, const Options& options) {
     if (without) return show_without(*without, view, current.policy, options);
 
     // What this host's agent has seen of the primary tells how many standbys are needed.
-    auto known = config->local ? agent::load_state(config->state_dir, {}).state : State{};
+    auto known = config->local ? node::load_state(config->state_dir, {}).state : State{};
     if (const auto serving = primaries(view, cluster_system(view)); serving.size() == 1)
         known.last_sync_names = serving.front()->synchronous_standby_names.value_or("");
     known.memory_lost = false;

@@ -1,13 +1,13 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
-#include "agent/disk_writer.hpp"
 #include "commands/timeline.hpp"
 #include "config/subcommands.hpp"
 #include "exit.hpp"
 #include "failover/alerts.hpp"
 #include "failover/decide.hpp"
 #include "moment.hpp"
+#include "node/disk_writer.hpp"
 #include "os/files.hpp"
 #include "output/human.hpp"
 #include "output/json.hpp"

@@ -9,7 +9,7 @@
 namespace pgcm::cmd {
 namespace {
 
-using commands::PlannedOperation;
+using operation::PlannedOperation;
 
 std::string state_in_words(const PlannedOperation& operation) {
     if (!operation.is_active()) return std::string{pgcm::name_of(operation.state)};
@@ -19,7 +19,7 @@ std::string state_in_words(const PlannedOperation& operation) {
 }
 
 Result<int> print_operation(const PlannedOperation& operation, bool dry_run, const Options& options) {
-    if (!options.for_people()) return print(commands::operation_text(operation, 2));
+    if (!options.for_people()) return print(operation::operation_text(operation, 2));
     const auto title = fmt::format("{}, by {}: {}", operation.title, operation.by, state_in_words(operation));
     return print(output::operation_text(title, operation.report(dry_run), {}, options.style()));
 }
@@ -27,7 +27,7 @@ Result<int> print_operation(const PlannedOperation& operation, bool dry_run, con
 Result<int> show_operation(bool waits, const Options& options) {
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
-    commands::BlockingCluster cluster{*config};
+    operation::BlockingCluster cluster{*config};
     cluster.wait_until(waits ? config->command_timeout : 0ms,
                        [&](const View&) { return cluster.primary().has_value(); });
     const auto stored =
@@ -40,7 +40,7 @@ Result<int> show_operation(bool waits, const Options& options) {
     if (!waits) return print_operation(operation, false, options);
     const auto patience = operation.is_of_upgrade() ? no_deadline : 0ms;
     const auto ended =
-        follow_operation(cluster, operation.id, {progress(options), patience}).and_then(commands::outcome_of);
+        commands::follow_operation(cluster, operation.id, {progress(options), patience}).and_then(commands::outcome_of);
     return tell_operation(ended, false, options);
 }
 
@@ -51,7 +51,7 @@ Result<int> tell_operation(const Result<PlannedOperation>& operation, bool dry_r
     return tell(commands::CommandResult{{}, {}, operation->title, operation->report(dry_run)}, options);
 }
 
-Result<int> run_planned(commands::BlockingCluster& cluster, const Result<PlannedOperation>& planned,
+Result<int> run_planned(operation::BlockingCluster& cluster, const Result<PlannedOperation>& planned,
                         const ChangeOptions& flags, const Options& options) {
     if (!planned || planned->steps.empty()) return tell_operation(planned, flags.dry_run, options);
     if (flags.dry_run && planned->not_before) return print_operation(*planned, true, options);
@@ -63,17 +63,17 @@ Result<int> run_planned(commands::BlockingCluster& cluster, const Result<Planned
     if (const auto agreed = flags.asks ? flags.confirm(options, plan) : Result<void>{}; !agreed)
         return fail(agreed.error());
 
-    const auto operation = run_operation(cluster, *planned, {progress(options)});
+    const auto operation = commands::run_operation(cluster, *planned, {progress(options)});
     if (operation && operation->is_active()) return print_operation(*operation, false, options);
     return tell_operation(operation, false, options);
 }
 
 Result<int> cancel_planned(const ChangeOptions& flags, const Options& options,
-                           std::optional<commands::OperationKind> only_kind) {
+                           std::optional<operation::OperationKind> only_kind) {
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
-    commands::BlockingCluster cluster{*config};
-    const auto cancelled = cancel_operation(cluster, flags.dry_run, only_kind);
+    operation::BlockingCluster cluster{*config};
+    const auto cancelled = commands::cancel_operation(cluster, flags.dry_run, only_kind);
     if (!cancelled) return fail(cancelled.error());
     return print_operation(*cancelled, flags.dry_run, options);
 }

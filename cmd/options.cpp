@@ -3,11 +3,11 @@
 #include <cstdio>
 #include <iostream>
 
-#include "commands/preconditions.hpp"
 #include "config/directory.hpp"
 #include "config/instance.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
+#include "operation/preconditions.hpp"
 #include "os/terminal.hpp"
 
 namespace pgcm::cmd {
@@ -109,11 +109,11 @@ Result<void> ChangeOptions::confirm(const Options& options, const std::string& p
 }
 
 Result<void> ChangeOptions::lock_cluster(const config::Config& config, const std::string& title,
-                                         const commands::CommandLock::Precondition& also) const {
-    std::vector<commands::CommandLock::Precondition> preconditions{commands::check_no_operation,
-                                                                   commands::check_no_switchover};
+                                         const operation::CommandLock::Precondition& also) const {
+    std::vector<operation::CommandLock::Precondition> preconditions{operation::check_no_operation,
+                                                                    operation::check_no_switchover};
     if (also) preconditions.push_back(also);
-    held_lock = std::make_shared<commands::CommandLock>(config, title, std::move(preconditions));
+    held_lock = std::make_shared<operation::CommandLock>(config, title, std::move(preconditions));
     return dry_run ? held_lock->check() : held_lock->acquire();
 }
 

@@ -2,7 +2,7 @@
 // What every command takes, and how a command is made known to main.
 #include <CLI/CLI.hpp>
 
-#include "commands/command_lock.hpp"
+#include "operation/command_lock.hpp"
 #include "os/clock.hpp"
 #include "output/table.hpp"
 
@@ -51,9 +51,9 @@ struct ChangeOptions {
     // Keeps other commands from changing the cluster until this one ends, except while confirm() waits for an answer.
     // Error: another command, a planned operation or a switchover is in progress, or `also` has failed.
     Result<void> lock_cluster(const config::Config& config, const std::string& title,
-                              const commands::CommandLock::Precondition& also = {}) const;
+                              const operation::CommandLock::Precondition& also = {}) const;
 
-    mutable std::shared_ptr<commands::CommandLock> held_lock{};
+    mutable std::shared_ptr<operation::CommandLock> held_lock{};
 };
 
 using Run = std::function<Result<int>()>;  // the exit code

@@ -19,8 +19,8 @@ Result<int> pause_node(const config::Config& config, const PauseArguments& argum
         if (!config::is_utf8(arguments.request.why)) return fail(ErrorCode::usage, "--why is not UTF-8");
         if (auto locked = arguments.flags.lock_cluster(config, "maintenance " + node->str()); !locked)
             return fail(locked.error());
-        commands::BlockingCluster cluster{config};
-        const auto planned = plan_maintenance(cluster, *node, arguments.request.why);
+        operation::BlockingCluster cluster{config};
+        const auto planned = commands::plan_maintenance(cluster, *node, arguments.request.why);
         auto flags = arguments.flags;
         flags.asks = cluster.primary() == *node;  // clients notice only the switchover
         return run_planned(cluster, planned, flags, options);
@@ -42,9 +42,9 @@ Result<int> pause_node(const config::Config& config, const PauseArguments& argum
 void add_remaining_maintenance(OperationReport& report, const config::Config& config, const Options& options) {
     for (const auto& node : config.nodes) {
         if (node.maintenance.empty()) continue;
-        report.steps.push_back(commands::step_of("maintenance", "end the maintenance of " + node.name.str(),
-                                                 StepState::skipped,
-                                                 "run: pgcm resume " + shell_quoted(node.name.str())));
+        report.steps.push_back(operation::step_of("maintenance", "end the maintenance of " + node.name.str(),
+                                                  StepState::skipped,
+                                                  "run: pgcm resume " + shell_quoted(node.name.str())));
         if (const auto show = progress(options)) show(report.steps.back());
     }
 }

@@ -5,12 +5,12 @@
 
 namespace pgcm::cmd {
 
-Result<int> tell_operation(const Result<commands::PlannedOperation>& operation, bool dry_run, const Options& options);
+Result<int> tell_operation(const Result<operation::PlannedOperation>& operation, bool dry_run, const Options& options);
 
 // Shows the plan and asks, submits the operation, and reports its progress until it ends.
-Result<int> run_planned(commands::BlockingCluster& cluster, const Result<commands::PlannedOperation>& planned,
+Result<int> run_planned(operation::BlockingCluster& cluster, const Result<operation::PlannedOperation>& planned,
                         const ChangeOptions& flags, const Options& options);
 Result<int> cancel_planned(const ChangeOptions& flags, const Options& options,
-                           std::optional<commands::OperationKind> only_kind = {});
+                           std::optional<operation::OperationKind> only_kind = {});
 
 }  // namespace pgcm::cmd

@@ -1,6 +1,6 @@
 // restart: of one server, or of all in turn.
 #include "commands/planned/plans.hpp"
-#include "commands/preconditions.hpp"
+#include "operation/preconditions.hpp"
 #include "planned.hpp"
 
 namespace pgcm::cmd {
@@ -20,11 +20,11 @@ Result<int> restart(const RestartArguments& arguments, const Options& options) {
 
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
-    if (auto locked = arguments.flags.lock_cluster(*config, "rolling restart", commands::check_no_rebuild); !locked)
+    if (auto locked = arguments.flags.lock_cluster(*config, "rolling restart", operation::check_no_rebuild); !locked)
         return fail(locked.error());
 
-    commands::BlockingCluster cluster{*config};
-    return run_planned(cluster, plan_rolling_restart(cluster, arguments.pending), arguments.flags, options);
+    operation::BlockingCluster cluster{*config};
+    return run_planned(cluster, commands::plan_rolling_restart(cluster, arguments.pending), arguments.flags, options);
 }
 
 }  // namespace

@@ -4,9 +4,9 @@
 #include <filesystem>
 #include <iostream>
 
-#include "agent/journal_writer.hpp"
 #include "config/encoding.hpp"
 #include "input.hpp"
+#include "node/journal_writer.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -87,7 +87,7 @@ Result<void> each_line(const std::vector<std::string>& paths, const TakeLine& ta
 
 Result<std::vector<std::string>> journal_files(const std::string& state_dir) {
     std::vector<std::string> files;
-    for (const auto& path : {agent::older_journal_path(state_dir), agent::journal_path(state_dir)}) {
+    for (const auto& path : {node::older_journal_path(state_dir), node::journal_path(state_dir)}) {
         std::error_code error;
         if (std::filesystem::exists(path, error))
             files.push_back(path);

@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <fstream>
 
-#include "agent/journal_writer.hpp"
 #include "commands/health_wait.hpp"
 #include "commands/monitoring_host.hpp"
 #include "exit.hpp"
@@ -16,6 +15,7 @@
 #include "fleet.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
+#include "node/journal_writer.hpp"
 #include "os/terminal.hpp"
 #include "output/guarantee.hpp"
 #include "output/human.hpp"
@@ -79,7 +79,7 @@ class Show {
             screen_.without_agent = "this host has no node of the cluster";
             return;
         }
-        const auto path = agent::journal_path(config_.state_dir);
+        const auto path = node::journal_path(config_.state_dir);
         std::error_code error;
         const auto size = std::filesystem::file_size(path, error);
         std::ifstream file(path, std::ios::binary);

@@ -25,7 +25,7 @@ Result<WallTime> switchover_time(const std::string& text, WallTime now) {
 
 Result<int> switch_over(const SwitchoverArguments& arguments, const Options& options) {
     const auto& flags = arguments.flags;
-    if (arguments.cancels) return cancel_planned(flags, options, commands::OperationKind::switchover);
+    if (arguments.cancels) return cancel_planned(flags, options, operation::OperationKind::switchover);
 
     const auto config = options.configuration_to_connect();
     if (!config) return fail(config.error());
@@ -46,8 +46,8 @@ Result<int> switch_over(const SwitchoverArguments& arguments, const Options& opt
         const auto time = switchover_time(*arguments.at, options.clock.wall());
         if (!time) return fail(time.error());
         if (auto locked = flags.lock_cluster(*config, "switchover"); !locked) return fail(locked.error());
-        commands::BlockingCluster cluster{*config};
-        return run_planned(cluster, plan_scheduled_switchover(cluster, switchover.to, *time), flags, options);
+        operation::BlockingCluster cluster{*config};
+        return run_planned(cluster, commands::plan_scheduled_switchover(cluster, switchover.to, *time), flags, options);
     }
 
     if (auto locked = flags.lock_cluster(*config, "switchover"); !locked) return fail(locked.error());

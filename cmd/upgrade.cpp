@@ -2,8 +2,8 @@
 #include <iostream>
 
 #include "commands/parameter.hpp"
-#include "commands/preconditions.hpp"
 #include "exit.hpp"
+#include "operation/preconditions.hpp"
 #include "os/files.hpp"
 #include "planned.hpp"
 #include "upgrade/command.hpp"
@@ -46,7 +46,7 @@ Result<void> agree_to_upgrade(const std::string& plan, const ChangeOptions& flag
     if (options.for_people())
         std::cerr << plan << "\n";
     else
-        progress(options)(commands::step_of("plan", "state the consequences", StepState::done, plan));
+        progress(options)(operation::step_of("plan", "state the consequences", StepState::done, plan));
     return {};
 }
 
@@ -68,7 +68,7 @@ Result<int> run_upgrade(const UpgradeArguments& arguments, const Options& option
     const bool goes_to_worker =
         arguments.abandons || (arguments.rolls_back && upgrade::is_worker_needed(config->state_dir));
     if (!goes_to_worker)
-        if (auto locked = arguments.flags.lock_cluster(*config, "upgrade", commands::check_no_rebuild); !locked)
+        if (auto locked = arguments.flags.lock_cluster(*config, "upgrade", operation::check_no_rebuild); !locked)
             return fail(locked.error());
 
     const auto operation = arguments.abandons     ? upgrade::abandon_upgrade(*config, arguments.rolls_back, wanted)

@@ -1,13 +1,13 @@
 // The commands that agents and the systemd unit start, and that are not for users.
-#include "agent/workers.hpp"
+#include "node/workers.hpp"
 
-#include "agent/child_call.hpp"
-#include "agent/pooler/pause.hpp"
-#include "commands/blocking_cluster.hpp"
 #include "commands/planned/worker.hpp"
 #include "config/load.hpp"
 #include "exit.hpp"
 #include "input.hpp"
+#include "node/child_call.hpp"
+#include "node/pooler/pause.hpp"
+#include "operation/blocking_cluster.hpp"
 #include "options.hpp"
 #include "upgrade/workers.hpp"
 
@@ -25,13 +25,13 @@ Result<int> answer_upgrade_order(const std::string& config_file) {
         return read_text("-", 1).and_then(
             [&](const std::string& order) { return upgrade::execute_order(config, order); });
     });
-    const auto text = agent::pack_result(answer);
+    const auto text = node::pack_result(answer);
     if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size())
         return fail("could not write to standard output");
     return done;
 }
 
-boost::asio::awaitable<bool> pause_anyway(agent::PoolerPause& pause) {
+boost::asio::awaitable<bool> pause_anyway(node::PoolerPause& pause) {
     co_await pause.begin_anyway();
     co_return true;
 }
@@ -40,10 +40,10 @@ boost::asio::awaitable<bool> pause_anyway(agent::PoolerPause& pause) {
 
 std::optional<Result<int>> run_worker(std::string_view command, const std::string& config_file) {
     const auto exit_code = []() -> int { return done; };
-    if (command == agent::operation_worker_command) return commands::work_on_operation(config_file).map(exit_code);
-    if (command == agent::upgrade_worker_command)
+    if (command == node::operation_worker_command) return commands::work_on_operation(config_file).map(exit_code);
+    if (command == node::upgrade_worker_command)
         return node_configuration(config_file).and_then(upgrade::work_on_upgrade).map(exit_code);
-    if (command == agent::upgrade_order_command) return answer_upgrade_order(config_file);
+    if (command == node::upgrade_order_command) return answer_upgrade_order(config_file);
     return std::nullopt;
 }
 
@@ -54,12 +54,12 @@ Result<int> drain_poolers() {
 
     // The agent has ended, so the lease runs out in a few seconds.
     config->command_timeout = 1s;
-    commands::BlockingCluster cluster{*config};
+    operation::BlockingCluster cluster{*config};
     const auto in_recovery = cluster.query(*config->local, "SELECT pg_catalog.pg_is_in_recovery()");
     if (!in_recovery || in_recovery->single() != "f") return done;
     (void)cluster.query(*config->local, "CHECKPOINT");  // shortens the shutdown
 
-    agent::PoolerPause pause{cluster.executor(), *config};
+    node::PoolerPause pause{cluster.executor(), *config};
     cluster.run(pause_anyway(pause));
     return print("the host is shutting down: paused the poolers");
 }

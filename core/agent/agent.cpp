@@ -5,7 +5,6 @@
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
-#include "agent/child_call.hpp"
 #include "failover/agent_reports.hpp"
 #include "failover/alerts.hpp"
 #include "failover/decide.hpp"
@@ -14,6 +13,7 @@
 #include "failover/membership/recovery.hpp"
 #include "failover/switchover_cascade.hpp"
 #include "model/agent_status.hpp"
+#include "node/child_call.hpp"
 #include "os/files.hpp"
 #include "os/service_manager.hpp"
 #include "postgres/protocol.hpp"
@@ -76,17 +76,17 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
     host_checks_.emplace(io, config_);
     if (!options_.once)
         node_checker_.emplace(io.get_executor(), config_, around_.clock, observer_, local_node_->data());
-    hooks_ = std::make_unique<Hooks>(io.get_executor(), config_, around_.clock,
-                                     [this](Level level, const std::string& text, const Facts& facts) {
-                                         around_.log.say(level, "hook", text, facts);
-                                     });
+    hooks_ = std::make_unique<node::Hooks>(io.get_executor(), config_, around_.clock,
+                                           [this](node::Level level, const std::string& text, const Facts& facts) {
+                                               around_.log.say(level, "hook", text, facts);
+                                           });
     hooks_->when_idle = [this] {
         if (may_stop_when_idle()) stop();
     };
     if (auto lock = FileLock::open(config_.state_dir + "/operation.lock"))
         operation_lock_ = std::move(*lock);
     else
-        around_.log.say(Level::error, "state", lock.error().what);
+        around_.log.say(node::Level::error, "state", lock.error().what);
 }
 
 bool Agent::local_accepts() const {
@@ -250,13 +250,13 @@ void Agent::keep_members(const config::Members& members) {
     const auto done = [this, members, post = poster_.post()](Result<void> stored) {
         post([this, members, stored = std::move(stored)] {
             if (stopping_) return;
-            if (!stored) return around_.log.say(Level::error, "members", stored.error().what);
+            if (!stored) return around_.log.say(node::Level::error, "members", stored.error().what);
             around_.take_members(members);
         });
     };
     around_.disk.submit([path = config::members_path(config_.state_dir),
                          text = config::members_document(members, config_.cluster),
-                         done] { done(write_durably(path, text)); });
+                         done] { done(node::write_durably(path, text)); });
 }
 
 void Agent::schedule(std::optional<BootTime> at) {
@@ -274,14 +274,14 @@ void Agent::write_state(const State& state) {
     if (!options_.for_real()) return;
     const auto done = [this, post = poster_.post()](Result<void> stored) {
         post([this, stored = std::move(stored)] {
-            if (!stored && !state_lost_) around_.log.say(Level::error, "state", stored.error().what);
+            if (!stored && !state_lost_) around_.log.say(node::Level::error, "state", stored.error().what);
             state_lost_ = !stored;
             learn(failover::StateWritten{stored.has_value()});
         });
     };
     const bool submitted =
-        around_.disk.submit([directory = config_.state_dir, text = state_document(state, around_.boot), done] {
-            done(store_state(directory, text));
+        around_.disk.submit([directory = config_.state_dir, text = node::state_document(state, around_.boot), done] {
+            done(node::store_state(directory, text));
         });
     if (!submitted) done(fail("could not write the state file: the disk does not respond"));
 }
@@ -319,7 +319,7 @@ asio::awaitable<void> Agent::watch() {
     if (stopping_) co_return;
     if (lease_executor_)
         if (auto started = lease_executor_->start(); !started) {
-            around_.log.say(Level::error, "lease", started.error().what, {{"hint", started.error().hint}});
+            around_.log.say(node::Level::error, "lease", started.error().what, {{"hint", started.error().hint}});
             co_return stop();
         }
     scans_ = {around_.clock.now(), config_.policy.scan_period};
@@ -334,7 +334,7 @@ asio::awaitable<void> Agent::watch() {
             queue_probe_result(changed);
         },
         [this](const std::string& bug) {
-            around_.log.say(Level::error, "bug", "restarting a probe that ended with an exception: " + bug);
+            around_.log.say(node::Level::error, "bug", "restarting a probe that ended with an exception: " + bug);
         });
     if (action_executor_) asio::co_spawn(io_, keep_host_current(), rethrow);
     if (options_.for_real() && config_.server.managed) hba_updater_.start();
@@ -353,7 +353,7 @@ asio::awaitable<void> Agent::watch() {
 
 asio::awaitable<bool> Agent::once() {
     bool well = true;
-    resumed_ = read_resume_marker(config_.state_dir);
+    resumed_ = node::read_resume_marker(config_.state_dir);
     // A primary that was lost just now, or a sign that fades, is worth a second look.
     for (int looks = 0; looks < 3; ++looks) {
         co_await observer_.prober().look_once(true);
@@ -380,8 +380,8 @@ asio::awaitable<bool> Agent::once() {
     if (hooks_) co_await hooks_->settled();
     stop();
     if (options_.for_real()) {
-        const auto stored = store_state(config_.state_dir, state_document(failover_.state(), around_.boot));
-        if (!stored) around_.log.say(Level::error, "state", stored.error().what);
+        const auto stored = node::store_state(config_.state_dir, node::state_document(failover_.state(), around_.boot));
+        if (!stored) around_.log.say(node::Level::error, "state", stored.error().what);
     }
     co_return well;
 }
@@ -398,8 +398,9 @@ asio::awaitable<void> Agent::complete_timer_run() {
                          status = status_message()] {
         return write_unsynced(path, status).map([] { return std::string{}; });
     };
-    const auto recorded = co_await call_in_child(config_.server.run_as, record);
-    if (!recorded) around_.log.say(Level::warning, "state", "could not record this run: " + recorded.error().what);
+    const auto recorded = co_await node::call_in_child(config_.server.run_as, record);
+    if (!recorded)
+        around_.log.say(node::Level::warning, "state", "could not record this run: " + recorded.error().what);
 }
 
 void Agent::stop() {

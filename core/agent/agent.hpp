@@ -4,12 +4,8 @@
 
 #include "agent/alert_filter.hpp"
 #include "agent/hba_updater.hpp"
-#include "agent/hooks.hpp"
 #include "agent/host_checks.hpp"
-#include "agent/journal_writer.hpp"
 #include "agent/lease_executor.hpp"
-#include "agent/local_node.hpp"
-#include "agent/move_check.hpp"
 #include "agent/node_checker.hpp"
 #include "agent/outage_meter.hpp"
 #include "agent/publish.hpp"
@@ -17,6 +13,10 @@
 #include "agent/virtual_ip/keeper.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
+#include "node/hooks.hpp"
+#include "node/journal_writer.hpp"
+#include "node/local_node.hpp"
+#include "node/move_check.hpp"
 #include "os/lock.hpp"
 
 namespace pgcm::agent {
@@ -77,7 +77,7 @@ class Agent {
     asio::awaitable<void> test_witness_login(config::Witness witness);
     void check_for_moves();
     void follow_moves(const config::StoredMembership& stored, const config::Moves& moves);
-    void record_verified_moves(const std::vector<MoveCheck>& checks);
+    void record_verified_moves(const std::vector<node::MoveCheck>& checks);
     void schedule(std::optional<BootTime> at);
     asio::awaitable<void> keep_host_current();
     void check_for_resume();
@@ -111,21 +111,21 @@ class Agent {
     AgentContext around_;
     const RunOptions& options_;
 
-    std::optional<LocalNode> local_node_;  // empty where nothing is acted on
+    std::optional<node::LocalNode> local_node_;  // empty where nothing is acted on
     monitor::Observer observer_;
     monitor::HostWatch host_;
-    std::unique_ptr<ActionExecutor> action_executor_;  // null likewise
+    std::unique_ptr<node::ActionExecutor> action_executor_;  // null likewise
     std::optional<FileLock> operation_lock_;
-    JournalWriter journal_writer_;
-    std::unique_ptr<Hooks> hooks_;  // null where none are run
+    node::JournalWriter journal_writer_;
+    std::unique_ptr<node::Hooks> hooks_;  // null where none are run
     HbaUpdater hba_updater_{io_.get_executor(), config_, observer_, around_.clock, around_.log, around_.workers};
-    PoolerKeeper poolers_{io_.get_executor(), config_, around_.clock, around_.log};
+    node::PoolerKeeper poolers_{io_.get_executor(), config_, around_.clock, around_.log};
 
     failover::Failover failover_;
     std::optional<View> last_view_;
     std::optional<failover::NodeSeen> pending_probes_;  // that failover_ has not learned of yet
     BootTime probes_awaited_until_{};                   // since failover_ last asked for them
-    LoopPoster poster_;
+    node::LoopPoster poster_;
     std::unique_ptr<LeaseExecutor> lease_executor_;  // null where no lease is used
     std::mt19937_64 random_{std::random_device{}()};
     bool state_lost_ = false;  // the last write of the state failed

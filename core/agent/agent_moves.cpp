@@ -4,15 +4,15 @@
 #include <boost/asio/co_spawn.hpp>
 
 #include "agent/agent.hpp"
-#include "agent/move_check.hpp"
+#include "node/move_check.hpp"
 
 namespace pgcm::agent {
 namespace {
 
 constexpr milliseconds move_check_interval = 1s;
 
-NodeHosts hosts_to_admit(const config::Moves& moves) {
-    NodeHosts hosts;
+node::NodeHosts hosts_to_admit(const config::Moves& moves) {
+    node::NodeHosts hosts;
     for (const auto& move : moves)
         for (const auto& host : move.admitted) hosts.emplace(move.node.str(), host);
     return hosts;
@@ -63,24 +63,26 @@ void Agent::follow_moves(const config::StoredMembership& stored, const config::M
     if (std::ranges::none_of(moves, &config::Move::is_pending)) return;
 
     checks_moves_ = true;
-    const auto checked = [this](const std::exception_ptr& bug, const std::vector<MoveCheck>& checks) {
+    const auto checked = [this](const std::exception_ptr& bug, const std::vector<node::MoveCheck>& checks) {
         if (stopping_) return;
         if (bug) std::rethrow_exception(bug);
         checks_moves_ = false;
         record_verified_moves(checks);
     };
-    asio::co_spawn(io_, check_moves(stored.config, moves),
+    asio::co_spawn(io_, node::check_moves(stored.config, moves),
                    asio::bind_cancellation_slot(cancel_move_check_.slot(), checked));
 }
 
-void Agent::record_verified_moves(const std::vector<MoveCheck>& checks) {
+void Agent::record_verified_moves(const std::vector<node::MoveCheck>& checks) {
     config::Moves verified;
     for (const auto& [move, verdict, why] : checks) {
         const auto subject = "the new address of " + move.node.str();
-        const auto text = verdict == MoveVerdict::verified ? "verified " + subject : subject + " is not used: " + why;
+        const auto text =
+            verdict == node::MoveVerdict::verified ? "verified " + subject : subject + " is not used: " + why;
         if (std::exchange(move_messages_[move.node], text) != text)
-            around_.log.say(verdict == MoveVerdict::wrong ? Level::error : Level::info, "addresses", text);
-        if (verdict == MoveVerdict::verified) verified.push_back(move);
+            around_.log.say(verdict == node::MoveVerdict::wrong ? node::Level::error : node::Level::info, "addresses",
+                            text);
+        if (verdict == node::MoveVerdict::verified) verified.push_back(move);
     }
     if (verified.empty()) return;
 
@@ -93,7 +95,7 @@ void Agent::record_verified_moves(const std::vector<MoveCheck>& checks) {
     moves_due_at_ = {};
     around_.disk.submit([this, mark, directory = config_.state_dir, post = poster_.post()] {
         if (const auto stored = config::update_moves(directory, mark); !stored)
-            post([this, stored] { around_.log.say(Level::error, "addresses", stored.error().what); });
+            post([this, stored] { around_.log.say(node::Level::error, "addresses", stored.error().what); });
     });
 }
 

@@ -23,9 +23,9 @@ EventState state_of(const Result<std::string>& done) {
 void Agent::begin(const failover::Output& output) {
     if (options_.for_real() && output.turn) {
         auto& unblocker = local_node_->replay_unblocker();
-        if (is_replay_urgent(*output.turn, config_.policy))
+        if (node::is_replay_urgent(*output.turn, config_.policy))
             unblocker.start(io_.get_executor(), local_node_->site(observer_.resolver()),
-                            must_resume_replay(*output.turn, config_.policy), around_.log, stopping_);
+                            node::must_resume_replay(*output.turn, config_.policy), around_.log, stopping_);
         else
             unblocker.stop();
         warm_up_for_switchover(*output.turn);
@@ -139,7 +139,8 @@ asio::awaitable<void> Agent::tell_dry_run(std::vector<Action> actions, View view
             told = co_await action_executor_->fence(now);
         else
             told = co_await action_executor_->perform(action, view);
-        around_.log.say(Level::info, "operation", output::words(action) + "; " + (told ? *told : told.error().what),
+        around_.log.say(node::Level::info, "operation",
+                        output::words(action) + "; " + (told ? *told : told.error().what),
                         {{"action", name}, {"step", "dry run"}});
     }
 }
@@ -148,11 +149,11 @@ asio::awaitable<void> Agent::tell_dry_run(std::vector<Action> actions, View view
 asio::awaitable<bool> Agent::permitted(const Action& action) {
     if (action.kind != ActionKind::promote || !hooks_ || hooks_->permits(around_.clock.now())) co_return true;
     const auto began = around_.clock.now();
-    around_.log.say(Level::info, "hook", "before_promote is asked", {{"hook", "before_promote"}});
+    around_.log.say(node::Level::info, "hook", "before_promote is asked", {{"hook", "before_promote"}});
     const auto why = co_await hooks_->ask();
     learn(failover::HookReplied{why});
     if (why)
-        around_.log.say(Level::warning, "hook", "before_promote holds the promotion back: " + *why,
+        around_.log.say(node::Level::warning, "hook", "before_promote holds the promotion back: " + *why,
                         {{"hook", "before_promote"}});
     note("promote", why ? EventState::failed : EventState::done, why.value_or("it may go on"),
          to_ms(around_.clock.now() - began), "before_promote");
@@ -172,7 +173,7 @@ asio::awaitable<void> Agent::look_at_host(bool at_directory) {
     if (finished && !*finished) co_return;
     unfinished_ = true;
     around_.log.say(
-        finished ? Level::info : Level::error, "operation",
+        finished ? node::Level::info : node::Level::error, "operation",
         finished ? "use the complete copy that was not renamed, because pgcm was killed" : finished.error().what,
         {{"step", "finish"}});
     co_await host_.look(true);
@@ -197,7 +198,7 @@ asio::awaitable<void> Agent::perform(Action action, View view) {
     failover::ActionEnded ended{action, std::nullopt, false};
     // A command by hand works on this node: it goes first.
     if (operation_lock_ && !operation_lock_->try_lock("watch")) {
-        around_.log.say(Level::info, "operation", "waiting for another pgcm operation on this node");
+        around_.log.say(node::Level::info, "operation", "waiting for another pgcm operation on this node");
         asio::steady_timer pause(io_, config_.policy.scan_period);
         co_await pause.async_wait(asio::use_awaitable);
         ended_ = std::move(ended);
@@ -208,7 +209,7 @@ asio::awaitable<void> Agent::perform(Action action, View view) {
         co_return;
     }
     const std::string name{name_of(action.kind)};
-    around_.log.say(Level::info, "operation", output::words(action), {{"action", name}, {"step", "begins"}});
+    around_.log.say(node::Level::info, "operation", output::words(action), {{"action", name}, {"step", "begins"}});
     const auto began = around_.clock.now();
     note(name, EventState::begins, output::words(action));
     const auto done = co_await action_executor_->perform(action, view);
@@ -216,7 +217,7 @@ asio::awaitable<void> Agent::perform(Action action, View view) {
     if (done && action.kind == ActionKind::promote) promoted_at_ = around_.clock.now();
     note(name, state_of(done), done ? *done : done.error().what, took);
     if (done)
-        around_.log.say(Level::info, "operation", output::words(action) + "; " + *done,
+        around_.log.say(node::Level::info, "operation", output::words(action) + "; " + *done,
                         {{"action", name}, {"step", "done"}, {"took_ms", took.count()}});
     // Its attempts are counted on disk, until the node is seen to have come through after all.
     if (state_of(done) == EventState::failed && action.kind == ActionKind::rejoin) unfinished_ = true;
@@ -234,13 +235,14 @@ void Agent::tell_end(const failover::ActionEnded& ended) {
     Facts facts{{"action", name}, {"hint", ended.error->hint}};
     if (const auto failure = failover_.failures().find(name); failure != failover_.failures().end())
         facts.push_back({"again_in_ms", failure->second.pause.count()});
-    around_.log.say(Level::error, "operation", output::words(ended.action) + " failed: " + ended.error->what, facts);
+    around_.log.say(node::Level::error, "operation", output::words(ended.action) + " failed: " + ended.error->what,
+                    facts);
 }
 
 // Proven when no process of the server is left; then its directory is looked at, and what was seen of it decides.
 asio::awaitable<void> Agent::fence(Action action, failover::GuardTimes times) {
     const auto began = around_.clock.now();
-    around_.log.say(Level::error, "fence", output::words(action), {{"action", "fence"}, {"step", "begins"}});
+    around_.log.say(node::Level::error, "fence", output::words(action), {{"action", "fence"}, {"step", "begins"}});
     note("fence", EventState::begins, output::words(action));
     auto done = co_await action_executor_->fence(times);
     // The operation that it abandoned may have a child that does not end at once, and that starts a server.
@@ -253,7 +255,7 @@ asio::awaitable<void> Agent::fence(Action action, failover::GuardTimes times) {
     const auto took = to_ms(around_.clock.now() - began);
     const auto text = done ? *done : done.error().what;
     note("fence", state_of(done), text, took);
-    around_.log.say(done ? Level::info : Level::error, "fence", text,
+    around_.log.say(done ? node::Level::info : node::Level::error, "fence", text,
                     {{"action", "fence"}, {"step", done ? "done" : "failed"}, {"took_ms", took.count()}});
     failover::ActionEnded ended{action};
     if (!done) ended.error = done.error();
@@ -272,7 +274,7 @@ asio::awaitable<void> Agent::finish(View view) {
     unfinished_ = !done;
     if (done) finish_pause_ = 1s;
     co_await look_at_operation();
-    around_.log.say(done ? Level::info : Level::error, "operation", done ? *done : done.error().what,
+    around_.log.say(done ? node::Level::info : node::Level::error, "operation", done ? *done : done.error().what,
                     {{"step", "finish"}});
 }
 

@@ -10,8 +10,10 @@
 namespace pgcm::agent {
 namespace {
 
-Level level_of(Severity severity) {
-    return severity == Severity::critical ? Level::error : severity == Severity::warning ? Level::warning : Level::info;
+node::Level level_of(Severity severity) {
+    return severity == Severity::critical  ? node::Level::error
+           : severity == Severity::warning ? node::Level::warning
+                                           : node::Level::info;
 }
 
 // The keys of a line about a node.
@@ -52,7 +54,7 @@ void Agent::tell_changes(const TurnResult& result) {
     for (const auto& reason : result.decision.reasons) {
         const auto id = key(name_of(reason.rule), reason.node);
         if (!standing_.contains(id) && !predates_promotion)
-            around_.log.say(reason.rule == Rule::operation_running ? Level::debug : Level::info, "reason",
+            around_.log.say(reason.rule == Rule::operation_running ? node::Level::debug : node::Level::info, "reason",
                             output::words(reason), keys("rule", name_of(reason.rule), reason.node));
         standing[id].reset();
     }
@@ -70,7 +72,7 @@ void Agent::tell_changes(const TurnResult& result) {
         auto known = keys("code", name_of(alert->code), alert->node);
         known.push_back({"over", true});
         const auto whose = alert->node ? " of " + alert->node->str() : std::string{};
-        around_.log.say(Level::info, "alert", "over: " + std::string(name_of(alert->code)) + whose, known);
+        around_.log.say(node::Level::info, "alert", "over: " + std::string(name_of(alert->code)) + whose, known);
         tell_alert("alert_cleared", *alert);
     }
     standing_ = std::move(standing);
@@ -99,7 +101,8 @@ void Agent::tell_outage(const View& view) {
         facts.push_back({"outage_ms", duration->count()});
     }
     const bool is_failover = from != to && !is_switchover;
-    around_.log.say(is_failover ? Level::warning : Level::info, is_switchover ? "switchover" : "failover", text, facts);
+    around_.log.say(is_failover ? node::Level::warning : node::Level::info, is_switchover ? "switchover" : "failover",
+                    text, facts);
 }
 
 Alerts Agent::alerts_to_report(const View& view) {

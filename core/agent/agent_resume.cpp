@@ -1,7 +1,7 @@
 // Ends a pause while there is no primary to remove it from the catalog (PROTOCOL.md, "Pause").
 #include "agent/agent.hpp"
-#include "agent/state_store.hpp"
 #include "model/agent_status.hpp"
+#include "node/state_store.hpp"
 
 namespace pgcm::agent {
 
@@ -23,10 +23,10 @@ void Agent::check_for_resume() {
     if (!is_news) adopted.reset();
 
     around_.disk.submit([this, adopted, directory = config_.state_dir, post = poster_.post()] {
-        const auto written = adopted ? write_resume_marker(directory, *adopted) : Result<void>{};
-        post([this, written, resumed = read_resume_marker(directory)] {
+        const auto written = adopted ? node::write_resume_marker(directory, *adopted) : Result<void>{};
+        post([this, written, resumed = node::read_resume_marker(directory)] {
             const bool failed_before = std::exchange(resume_marker_failed_, !written);
-            if (!written && !failed_before) around_.log.say(Level::error, "pause", written.error().what);
+            if (!written && !failed_before) around_.log.say(node::Level::error, "pause", written.error().what);
             if (std::exchange(resumed_, resumed) != resumed) learn(failover::HostSeen{});
         });
     });

@@ -14,7 +14,7 @@ namespace pgcm::agent {
 namespace {
 
 // It ends when the command stops waiting for it, so that it delays no reload.
-asio::awaitable<void> test_etcd_login(config::Config config, Log& log) {
+asio::awaitable<void> test_etcd_login(config::Config config, node::Log& log) {
     using namespace asio::experimental::awaitable_operators;
     const auto limit = 2 * (config.policy.scan_period + config.policy.probe_timeout);
     config.command_timeout = limit * 3 / 4;
@@ -22,7 +22,7 @@ asio::awaitable<void> test_etcd_login(config::Config config, Log& log) {
     const auto first = co_await (etcd::record_login(config) || deadline.async_wait(asio::use_awaitable));
 
     const auto recorded = first.index() == 0 ? std::get<0>(first) : fail("could not use etcd: it answers too slowly");
-    if (!recorded) log.say(Level::error, "members", recorded.error().what, {{"hint", recorded.error().hint}});
+    if (!recorded) log.say(node::Level::error, "members", recorded.error().what, {{"hint", recorded.error().hint}});
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ void Agent::check_for_proposed_witness() {
 asio::awaitable<void> Agent::test_witness_login(config::Witness witness) {
     const auto report = [&](const postgres::Failure& failure) {
         const auto error = postgres::to_error(failure, "could not use the proposed witness " + witness.name.str());
-        around_.log.say(Level::error, "members", error.what);
+        around_.log.say(node::Level::error, "members", error.what);
     };
     const auto timeout = config_.policy.probe_timeout;
     auto conninfo = config_.reach(witness);

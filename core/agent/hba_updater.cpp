@@ -5,9 +5,9 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <nlohmann/json.hpp>
 
-#include "agent/admin/key.hpp"
-#include "agent/child_call.hpp"
 #include "agent/source_addresses.hpp"
+#include "node/admin/key.hpp"
+#include "node/child_call.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::agent {
@@ -19,17 +19,17 @@ constexpr milliseconds hba_poll_interval = 3s, hba_poll_interval_while_invited =
 constexpr milliseconds hba_refresh_interval = 60s;
 
 // Exists from a change of the file until the reload, so that the next agent reloads if this one is killed in between.
-std::string reload_marker_of(const HbaBlock& block) {
+std::string reload_marker_of(const node::HbaBlock& block) {
     return block.file + ".pgcm-reload";
 }
 
 // True: the server must reload the file.
-Result<bool> rewrite_hba_file(const HbaBlock& block) {
+Result<bool> rewrite_hba_file(const node::HbaBlock& block) {
     const auto old_text = pgcm::read_file(block.file);
     if (!old_text) return fail(old_text.error());
-    if (!*old_text || !has_hba_block(**old_text)) return false;
+    if (!*old_text || !node::has_hba_block(**old_text)) return false;
 
-    const auto text = with_hba_block(**old_text, block);
+    const auto text = node::with_hba_block(**old_text, block);
     if (!text) return fail(text.error());
     if (*text == **old_text) return exists(reload_marker_of(block));
 
@@ -38,18 +38,18 @@ Result<bool> rewrite_hba_file(const HbaBlock& block) {
 }
 
 // May block on the name service.
-NodeHosts resolve_peers(const NodeHosts& hosts, const std::string& local_node) {
-    NodeHosts peers;
+node::NodeHosts resolve_peers(const node::NodeHosts& hosts, const std::string& local_node) {
+    node::NodeHosts peers;
     for (const auto& [node, host] : hosts)
         if (node != local_node)
-            for (const auto& address : ip_addresses_of(host)) peers.emplace(node, address);
+            for (const auto& address : node::ip_addresses_of(host)) peers.emplace(node, address);
     return peers;
 }
 
 }  // namespace
 
 HbaUpdater::HbaUpdater(const asio::any_io_executor& executor, const config::Config& config, monitor::Observer& observer,
-                       const Clock& clock, Log& log, WorkerLauncher* workers)
+                       const Clock& clock, node::Log& log, node::WorkerLauncher* workers)
     : config_(config),
       observer_(observer),
       clock_(clock),
@@ -121,26 +121,26 @@ asio::awaitable<void> HbaUpdater::update() {
         if (!has_schema_) co_return;
         has_admin_schema_ = table->rows.at(0).at(1).has_value();
     }
-    auto sql = admission_sql(config_);
+    auto sql = node::admission_sql(config_);
     if (has_admin_schema_) sql = admin_.with_status_columns(sql);
     const auto result = co_await query(session_.planned_once(std::move(sql)));
     if (!result) co_return;
-    auto admission = read_admission(config_, *result);
+    auto admission = node::read_admission(config_, *result);
     auto& block = admission.block;
     if (has_admin_schema_) admin_.read_status(*result);
 
     // Does not block: the peers' names are resolved already.
-    source_addresses_ = source_addresses_towards(peer_addresses_);
+    source_addresses_ = node::source_addresses_towards(peer_addresses_);
     for (const auto& address : source_addresses_) member_sources_.emplace(config_.local->str(), address);
     co_await refresh_admin_key();
     auto reports = read_source_reports(observer_.view(), config_, admin_key_);
     member_sources_.merge(admission.is_protected ? reports.authentic : reports.all);
 
-    auto changes = admission.needs_maintenance ? admission_maintenance_sql(config_) : std::string{};
+    auto changes = admission.needs_maintenance ? node::admission_maintenance_sql(config_) : std::string{};
     for (const auto& node : config_.nodes)
         for (const auto& source : member_sources_)
             if (source.first == node.name.str() && block.hosts.insert(source).second)
-                changes += record_address_sql(node, source.second);
+                changes += node::record_address_sql(node, source.second);
     block.hosts.insert(new_hosts_.begin(), new_hosts_.end());
 
     // Each new membership starts a new updater. A removed node must log in once more to learn of its removal.
@@ -148,7 +148,7 @@ asio::awaitable<void> HbaUpdater::update() {
     block.keeps_old_entries = clock_.now() < started_at_ + grace_period;
     if (block != applied_ || clock_.now() >= applied_at_ + hba_refresh_interval) {
         const bool done = co_await apply(block);
-        applied_ = done ? block : HbaBlock{};
+        applied_ = done ? block : node::HbaBlock{};
         applied_at_ = clock_.now();
     }
     if (!admission.is_primary) co_return;
@@ -157,15 +157,16 @@ asio::awaitable<void> HbaUpdater::update() {
     // An agent of an earlier release would neither be admitted nor be able to maintain the table.
     if (admission.can_be_protected && reports.all_members_sign && clock_.now() >= protection_due_at_) {
         protection_due_at_ = clock_.now() + hba_refresh_interval;
-        (void)co_await admin_.run_as_superuser(std::string{protect_addresses_sql});  // the site may allow no such login
+        (void)co_await admin_.run_as_superuser(
+            std::string{node::protect_addresses_sql});  // the site may allow no such login
     }
 }
 
 asio::awaitable<void> HbaUpdater::refresh_admin_key() {
     if (clock_.now() < key_due_at_) co_return;
     key_due_at_ = clock_.now() + hba_refresh_interval;
-    const auto read_key = [state_dir = config_.state_dir] { return read_admin_key(state_dir); };
-    const auto key = co_await call_in_child(config_.server.run_as, read_key);
+    const auto read_key = [state_dir = config_.state_dir] { return node::read_admin_key(state_dir); };
+    const auto key = co_await node::call_in_child(config_.server.run_as, read_key);
     admin_key_ = key.value_or("");
 }
 
@@ -182,8 +183,8 @@ std::string HbaUpdater::with_report(std::string status_message) const {
     return with_source_addresses(std::move(status_message), source_addresses_, config_, admin_key_);
 }
 
-asio::awaitable<bool> HbaUpdater::apply(HbaBlock block) {
-    auto hosts = member_hosts(config_);
+asio::awaitable<bool> HbaUpdater::apply(node::HbaBlock block) {
+    auto hosts = node::member_hosts(config_);
     hosts.insert(new_hosts_.begin(), new_hosts_.end());
     const auto rewrite = [block, hosts]() -> Result<std::string> {
         const auto reload = rewrite_hba_file(block);
@@ -194,12 +195,12 @@ asio::awaitable<bool> HbaUpdater::apply(HbaBlock block) {
     if (!output) co_return false;
     const auto rewritten = nlohmann::json::parse(*output);
     rewritten.at("peers").get_to(peer_addresses_);
-    source_addresses_ = source_addresses_towards(peer_addresses_);
+    source_addresses_ = node::source_addresses_towards(peer_addresses_);
     if (!rewritten.at("reload").get<bool>()) co_return true;
 
     const auto reloaded = co_await query("SELECT pg_reload_conf()");
     if (!reloaded) co_return false;
-    log_.say(Level::info, "pg_hba", "updated pgcm's entries in " + block.file);
+    log_.say(node::Level::info, "pg_hba", "updated pgcm's entries in " + block.file);
     last_warning_.clear();
 
     const auto unmark = [marker = reload_marker_of(block)] {
@@ -219,7 +220,7 @@ asio::awaitable<std::optional<postgres::Table>> HbaUpdater::query(std::string sq
 }
 
 asio::awaitable<std::optional<std::string>> HbaUpdater::in_child(std::function<Result<std::string>()> function) {
-    auto output = co_await call_in_child(config_.server.run_as, std::move(function));
+    auto output = co_await node::call_in_child(config_.server.run_as, std::move(function));
     if (output) co_return std::move(*output);
     warn(output.error());
     co_return std::nullopt;
@@ -233,7 +234,7 @@ asio::awaitable<void> HbaUpdater::sleep() {
 
 void HbaUpdater::warn(const Error& error) {
     if (stopped_ || std::exchange(last_warning_, error.what) == error.what) return;
-    log_.say(Level::warning, "pg_hba", "could not update pgcm's entries in pg_hba.conf: " + error.what);
+    log_.say(node::Level::warning, "pg_hba", "could not update pgcm's entries in pg_hba.conf: " + error.what);
 }
 
 }  // namespace pgcm::agent

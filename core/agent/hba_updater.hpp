@@ -6,9 +6,9 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "agent/admin/service.hpp"
-#include "agent/admission.hpp"
-#include "agent/log.hpp"
 #include "monitor/observer.hpp"
+#include "node/admission.hpp"
+#include "node/log.hpp"
 
 namespace pgcm::agent {
 
@@ -16,12 +16,12 @@ class HbaUpdater {
   public:
     // The references outlive it.
     HbaUpdater(const boost::asio::any_io_executor& executor, const config::Config& config, monitor::Observer& observer,
-               const Clock& clock, Log& log, WorkerLauncher* workers);
+               const Clock& clock, node::Log& log, node::WorkerLauncher* workers);
 
     void start();  // needs a local node
     void stop();
     // Also these hosts, to which members are moving.
-    void admit(NodeHosts hosts) { new_hosts_ = std::move(hosts); }
+    void admit(node::NodeHosts hosts) { new_hosts_ = std::move(hosts); }
     // Adds from which addresses this host connects to the other members.
     std::string with_report(std::string status_message) const;
 
@@ -35,7 +35,7 @@ class HbaUpdater {
     Task<void> update();
     Task<void> refresh_admin_key();
     Task<void> store(std::string changes, bool as_superuser);
-    Task<bool> apply(HbaBlock block);
+    Task<bool> apply(node::HbaBlock block);
     // Both are empty after a failure, which they log.
     Task<std::optional<postgres::Table>> query(std::string sql);
     Task<std::optional<std::string>> in_child(std::function<Result<std::string>()> function);
@@ -45,18 +45,18 @@ class HbaUpdater {
     const config::Config& config_;
     const monitor::Observer& observer_;
     const Clock& clock_;
-    Log& log_;
+    node::Log& log_;
     postgres::Session session_;
     AdminService admin_;
     boost::asio::steady_timer timer_;
     boost::asio::cancellation_signal cancel_;
     BootTime started_at_, applied_at_{};
-    HbaBlock applied_;
-    NodeHosts peer_addresses_;  // of the other members, as last resolved
-    NodeHosts new_hosts_;
+    node::HbaBlock applied_;
+    node::NodeHosts peer_addresses_;  // of the other members, as last resolved
+    node::NodeHosts new_hosts_;
     std::set<std::string> source_addresses_;
-    NodeHosts member_sources_;  // of all members; they stay admitted while a member's agent is out of reach
-    std::string admin_key_;     // empty: this host has none
+    node::NodeHosts member_sources_;  // of all members; they stay admitted while a member's agent is out of reach
+    std::string admin_key_;           // empty: this host has none
     BootTime key_due_at_{}, protection_due_at_{};
     std::string last_warning_;
     bool has_schema_ = false, has_admin_schema_ = false;

@@ -15,7 +15,7 @@ constexpr milliseconds host_check_period = 3s;
 // New backends of such a server load the libraries of another release, and may fail to.
 bool runs_deleted_binary(const std::string& data_dir) {
     int postmaster = 0;
-    std::istringstream{read_file(data_dir + "/postmaster.pid").value_or("")} >> postmaster;
+    std::istringstream{node::read_file(data_dir + "/postmaster.pid").value_or("")} >> postmaster;
     return program_of(postmaster).ends_with("/postgres (deleted)");
 }
 
@@ -34,7 +34,7 @@ Alerts check_host(const std::optional<NodeName>& node, const std::string& data_d
     if (runs_deleted_binary(data_dir)) alerts.push_back({AlertCode::binary_replaced, Severity::warning, node, {}});
 
     // Each line is "unarchived PATH" or "diverged PATH".
-    std::istringstream saved{read_file(state_dir + "/saved-wal").value_or("")};
+    std::istringstream saved{node::read_file(state_dir + "/saved-wal").value_or("")};
     for (std::string kind, path; saved >> kind >> std::ws && std::getline(saved, path);) {
         const auto code = kind == "unarchived" ? AlertCode::wal_unarchived : AlertCode::wal_diverged;
         if (exists(path).value_or(true)) alerts.push_back({code, Severity::warning, node, {{"path", path}}});
@@ -46,7 +46,7 @@ Alerts check_host(const std::optional<NodeName>& node, const std::string& data_d
 
 // The next agent would not start. The file is parsed only when it has changed.
 HostChecks::CheckedFile HostChecks::check_file(const std::string& path, const CheckedFile& before) {
-    const auto text = read_file(path);
+    const auto text = node::read_file(path);
     if (!text || *text == before.text) return before;  // an agent may have given up the right to read it
 
     const auto loaded = config::load(path);

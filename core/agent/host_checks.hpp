@@ -1,8 +1,8 @@
 #pragma once
 // Periodic checks of the local host for problems that no query shows.
-#include "agent/disk_writer.hpp"
 #include "config/config.hpp"
 #include "model/alert.hpp"
+#include "node/disk_writer.hpp"
 
 namespace pgcm::agent {
 
@@ -24,8 +24,8 @@ class HostChecks {
     static CheckedFile check_file(const std::string& path, const CheckedFile& before);
 
     const config::Config& config_;
-    LoopPoster poster_;
-    DiskWriter thread_;  // its own, so that a stalled data directory does not delay the state file
+    node::LoopPoster poster_;
+    node::DiskWriter thread_;  // its own, so that a stalled data directory does not delay the state file
     BootTime due_;
     bool running_ = false;
     Alerts alerts_;

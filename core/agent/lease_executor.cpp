@@ -64,7 +64,8 @@ void LeaseExecutor::guard(const std::optional<failover::GuardTimes>& times) {
     else
         around_.guard->disarm();
     if (around_.guard->acted_anew())
-        around_.log.say(Level::error, "guard", "the guard stopped the local server: the lease was not renewed in time",
+        around_.log.say(node::Level::error, "guard",
+                        "the guard stopped the local server: the lease was not renewed in time",
                         {{"node", config_.local->str()}});
 }
 
@@ -73,12 +74,12 @@ void LeaseExecutor::write(const failover::LeaseFile& file) {
         if (awaited) post([this, stored] { tell_(failover::LeaseFileWritten{stored}); });
     };
     if (dry_run_) return done(true);
-    LeaseFileContent content{file.record, 0, 0};
+    node::LeaseFileContent content{file.record, 0, 0};
     if (around_.guard != nullptr) content = {file.record, around_.guard->pid(), around_.guard->start_ticks()};
     const bool submitted = around_.disk.submit(
-        [directory = config_.state_dir, text = lease_document(content, around_.boot), &log = around_.log, done] {
-            const auto stored = store_lease_file(directory, text);
-            if (!stored) log.say(Level::error, "lease", stored.error().what);
+        [directory = config_.state_dir, text = node::lease_document(content, around_.boot), &log = around_.log, done] {
+            const auto stored = node::store_lease_file(directory, text);
+            if (!stored) log.say(node::Level::error, "lease", stored.error().what);
             done(stored.has_value());
         });
     if (!submitted) done(false);
@@ -89,7 +90,7 @@ void LeaseExecutor::feed(bool serves) {
     if (config_.lease.watchdog.empty() || dry_run_) return;
     const auto tell = [&](const Error& error) {
         if (std::exchange(watchdog_trouble_, error.what) != error.what)
-            around_.log.say(Level::error, "watchdog", error.what, {{"hint", error.hint}});
+            around_.log.say(node::Level::error, "watchdog", error.what, {{"hint", error.hint}});
     };
     if (!serves) {
         if (!watchdog_) return;
@@ -106,7 +107,7 @@ void LeaseExecutor::feed(bool serves) {
     if (const auto fed = watchdog_->feed(); !fed) tell(fed.error());
 }
 
-Result<Guard> begin_guard(const std::string& real_data_dir, const LeaseFileContent& left, const Policy& policy,
+Result<Guard> begin_guard(const std::string& real_data_dir, const node::LeaseFileContent& left, const Policy& policy,
                           BootTime now) {
     auto guard = Guard::start(real_data_dir);
     if (!guard) return fail(guard.error());

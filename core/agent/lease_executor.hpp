@@ -2,14 +2,14 @@
 // Carries out what Failover wants of the lease: the voters' sessions, the guard, the lease file, the watchdog device,
 // the agent's port.
 
-#include "agent/disk_writer.hpp"
-#include "agent/log.hpp"
-#include "agent/state_store.hpp"
 #include "agent/voter_sessions.hpp"
-#include "agent/workers.hpp"
 #include "config/members.hpp"
 #include "failover/failover.hpp"
 #include "http/published.hpp"
+#include "node/disk_writer.hpp"
+#include "node/log.hpp"
+#include "node/state_store.hpp"
+#include "node/workers.hpp"
 #include "os/guard.hpp"
 #include "os/watchdog.hpp"
 
@@ -18,9 +18,9 @@ namespace pgcm::agent {
 // What an agent works with; all of it outlives the agent.
 struct AgentContext {
     const Clock& clock;
-    Log& log;
+    node::Log& log;
     http::Publisher& publisher;
-    DiskWriter& disk;
+    node::DiskWriter& disk;
     Histogram& turns;                                // how long they take
     std::string boot;                                // boot_id()
     std::function<void(const Step&)> progress = {};  // called with each step of an operation
@@ -30,7 +30,7 @@ struct AgentContext {
     std::function<void(const config::Members&)> take_members = {};
     Guard* guard = nullptr;                     // of the local server; null where no lease is used
     failover::LeaseRecord inherited = {};       // what the last agent of this node left in the lease file
-    WorkerLauncher* workers = nullptr;          // null where no planned operation is carried out
+    node::WorkerLauncher* workers = nullptr;    // null where no planned operation is carried out
     const std::string* reload_error = nullptr;  // why the last reload was rejected; may be empty or null
 };
 
@@ -60,7 +60,7 @@ class LeaseExecutor {
     const bool dry_run_;
     const failover::Failover& failover_;
     std::function<void(failover::Learned)> tell_;
-    LoopPoster poster_;
+    node::LoopPoster poster_;
     VoterSessions voters_;
     AgentPort port_;
     std::optional<Watchdog> watchdog_;
@@ -68,7 +68,7 @@ class LeaseExecutor {
 };
 
 // Starts the guard of this node, armed for what the last agent left, and ends that agent's own. Blocks for a moment.
-Result<Guard> begin_guard(const std::string& real_data_dir, const LeaseFileContent& left, const Policy& policy,
+Result<Guard> begin_guard(const std::string& real_data_dir, const node::LeaseFileContent& left, const Policy& policy,
                           BootTime now);
 
 }  // namespace pgcm::agent

@@ -3,9 +3,9 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 
-#include "agent/child_call.hpp"
 #include "config/subcommands.hpp"
 #include "failover/decide.hpp"
+#include "node/child_call.hpp"
 #include "preflight/checkup.hpp"
 #include "preflight/findings.hpp"
 
@@ -131,7 +131,7 @@ asio::awaitable<void> NodeChecker::check_files() {
         }
         return "";
     };
-    const auto problem = co_await call_in_child("", check);
+    const auto problem = co_await node::call_in_child("", check);
     of_files_.clear();
     if (problem && !problem->empty())
         of_files_.push_back({AlertCode::check_failed, Severity::warning, config_.local, {{"message", *problem}}});

@@ -10,10 +10,11 @@
 #include <thread>
 
 #include "agent/data_directory_lock.hpp"
-#include "agent/recovery.hpp"
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
 #include "http/server.hpp"
+#include "node/hold_signal.hpp"
+#include "node/recovery.hpp"
 #include "os/clock.hpp"
 #include "os/files.hpp"
 #include "os/service_manager.hpp"
@@ -39,17 +40,17 @@ class Runner {
         if (options_.acts) {
             if (options_.for_real()) workers_.check_markers();
             if (auto ready = options_.dry_run ? Result<void>{} : claim_node(); !ready) return fail(ready.error());
-            auto [state, problem] = load_state(config_.state_dir, boot_);
-            if (!problem.empty()) log_.say(Level::warning, "state", problem);
+            auto [state, problem] = node::load_state(config_.state_dir, boot_);
+            if (!problem.empty()) log_.say(node::Level::warning, "state", problem);
             remembered = std::move(state);
             if (auto ready = settle_guard(); !ready) return fail(ready.error());
         }
         http::HttpServer http(publisher_, clock_);
         if (auto started = options_.once ? Result<void>{} : serve(http); !started) {
             if (!options_.dry_run) return fail(started.error());
-            log_.say(Level::warning, "serve", started.error().what);  // the agent itself may run beside it
+            log_.say(node::Level::warning, "serve", started.error().what);  // the agent itself may run beside it
         }
-        log_.say(Level::info, "start", "pgcm begins",
+        log_.say(node::Level::info, "start", "pgcm begins",
                  {{"cluster", config_.cluster},
                   {"node", config_.local ? config_.local->str() : ""},
                   {"file", config_.path}});
@@ -60,20 +61,20 @@ class Runner {
             if (ending_) break;
             reload_ = false;
             for (const auto& key : config_.sources.overridden)
-                log_.say(Level::warning, "configuration", key.key + ": " + key.what, {{"hint", key.hint}});
-            if (auto ready = settle_guard(); !ready) log_.say(Level::error, "guard", ready.error().what);
+                log_.say(node::Level::warning, "configuration", key.key + ": " + key.what, {{"hint", key.hint}});
+            if (auto ready = settle_guard(); !ready) log_.say(node::Level::error, "guard", ready.error().what);
             code = run_agent(config_, options_, remembered);
             if (auto done = follow_recovery(remembered); !done) return fail(done.error());
             if (!reload_ || ending_ || options_.once) continue;
             if (const auto served = serve(http); !served) {
                 reload_error_ = served.error().what;
-                log_.say(Level::error, "serve", "kept the old HTTP settings: " + reload_error_,
+                log_.say(node::Level::error, "serve", "kept the old HTTP settings: " + reload_error_,
                          {{"hint", served.error().hint}});
             }
         } while (reload_ && !ending_);
         tell_stopping();
         http.stop();
-        log_.say(Level::info, "stop", "pgcm ends");
+        log_.say(node::Level::info, "stop", "pgcm ends");
         note("ends");
         if (removed_) return fail(ErrorCode::refused, config_.local->str() + " was removed from the cluster");
         return code;
@@ -103,18 +104,18 @@ class Runner {
         const auto now = http.addresses();
         for (const auto& address : now)
             if (std::ranges::find(before, address) == before.end())
-                log_.say(Level::info, "serve", "listening on " + address);
+                log_.say(node::Level::info, "serve", "listening on " + address);
         for (const auto& address : before)
             if (std::ranges::find(now, address) == now.end())
-                log_.say(Level::info, "serve", "no longer listening on " + address);
+                log_.say(node::Level::info, "serve", "no longer listening on " + address);
         if (before.empty() && !now.empty() && wanted.token.empty() && wanted.client_ca.empty())
-            log_.say(Level::debug, "serve", "beyond the loopback only health checks are answered",
+            log_.say(node::Level::debug, "serve", "beyond the loopback only health checks are answered",
                      {{"hint", "serve.token or serve.client_ca opens the rest"}});
         return done;
     }
 
     Result<void> claim_node() {
-        if (auto ready = prepare_state_dir(config_.state_dir); !ready) return ready;
+        if (auto ready = node::prepare_state_dir(config_.state_dir); !ready) return ready;
         const auto path = config_.state_dir + "/watch.lock";
         if (workers_.is_agent_held() && options_.once) return fail(ErrorCode::busy, "an upgrade is in progress");
         auto lock = workers_.is_agent_held() ? FileLock::open(path)
@@ -138,7 +139,7 @@ class Runner {
         guard_->disarm();
         guard_.reset();
         inherited_ = {};
-        return forget_lease_file(config_.state_dir);
+        return node::forget_lease_file(config_.state_dir);
     }
 
     // The guard first: from here on the local server does not outlive a lease.
@@ -147,7 +148,7 @@ class Runner {
         const bool wanted = options_.for_real() && leads && config_.policy.quorum == Quorum::majority;
         if (!wanted) return drop_guard();  // whoever takes the lease out of the configuration wants the server to go on
         if (guard_) return {};
-        auto left = load_lease_file(config_.state_dir, boot_);
+        auto left = node::load_lease_file(config_.state_dir, boot_);
         std::error_code ignored;
         const auto real = std::filesystem::weakly_canonical(config_.server.data_dir, ignored);
         auto guard = begin_guard(ignored ? config_.server.data_dir : real.string(), left, config_.policy, clock_.now());
@@ -155,9 +156,9 @@ class Runner {
         guard_.emplace(std::move(*guard));
         // If this agent exits before its first renewal, the next one must find the guard, or it stops a valid primary.
         if (guard_->armed()) {
-            const auto text = lease_document({left.record, guard_->pid(), guard_->start_ticks()}, boot_);
-            if (const auto stored = store_lease_file(config_.state_dir, text); !stored)
-                log_.say(Level::error, "lease", stored.error().what);
+            const auto text = node::lease_document({left.record, guard_->pid(), guard_->start_ticks()}, boot_);
+            if (const auto stored = node::store_lease_file(config_.state_dir, text); !stored)
+                log_.say(node::Level::error, "lease", stored.error().what);
         }
         if (inherited_.votes.empty()) inherited_ = std::move(left.record);  // else failover::initial_lease()
         return {};
@@ -167,7 +168,7 @@ class Runner {
         publisher_.tell(step);
         if (!options_.dry_run) progress_.tell(step);
         if (step.state == StepState::running || step.state == StepState::planned) return;
-        const auto level = step.ok() ? Level::info : Level::warning;
+        const auto level = step.ok() ? node::Level::info : node::Level::warning;
         const auto text = step.what + (step.detail.empty() ? "" : ": " + step.detail);
         log_.say(level, "step", text,
                  {{"step", step.name}, {"state", std::string(name_of(step.state))}, {"took_ms", step.took.count()}});
@@ -238,7 +239,7 @@ class Runner {
         if (signal == reload_signal && ending_) return;
         if (signal == reload_signal) return reread(agent);
         if (ending_) std::_Exit(128 + signal);
-        log_.say(Level::info, "signal", signal == SIGTERM ? "SIGTERM: ending" : "SIGINT: ending");
+        log_.say(node::Level::info, "signal", signal == SIGTERM ? "SIGTERM: ending" : "SIGINT: ending");
         ending_ = true;
         agent.stop();
     }
@@ -250,25 +251,33 @@ class Runner {
             return take_recovery(members, agent);
         if (!options_.acts) told_members_ = members;
         if (!options_.acts || members.has(*config_.local)) {
-            log_.say(Level::info, "members", "the cluster membership has changed", edition);
+            log_.say(node::Level::info, "members", "the cluster membership has changed", edition);
             return reread(agent);
         }
-        log_.say(Level::warning, "members",
+        log_.say(node::Level::warning, "members",
                  config_.local->str() + " was removed from the cluster: pgcm ends, and leaves the server as it is",
                  edition);
         ending_ = removed_ = true;
         agent.stop();
     }
 
+    void await_pending_writes() {
+        if (const auto written = on_disk_thread([] { return true; }); written.valid())
+            written.wait_for(longest_shutdown);
+    }
+
+    // Leaves the server and the state directory to the process that holds the agent (node/hold_signal.hpp).
+    Result<void> begin_hold() {
+        await_pending_writes();
+        return drop_guard().map([this] { watch_lock_.unlock(); });
+    }
+
     // PROTOCOL.md, "Major upgrades". The worker runs the server, so there is no lease and no guard. Health checks,
     // poolers and the virtual IP address follow the only primary.
     Result<void> observe_during_upgrade(State& remembered) {
         if (!workers_.is_agent_held()) return {};
-        log_.say(Level::warning, "upgrade", "the agent only observes until the upgrade releases it: no failover");
-        if (const auto written = on_disk_thread([] { return true; }); written.valid())
-            written.wait_for(longest_shutdown);
-        if (auto dropped = drop_guard(); !dropped) return dropped;
-        watch_lock_.unlock();
+        log_.say(node::Level::warning, "upgrade", "the agent only observes until the upgrade releases it: no failover");
+        if (auto held = begin_hold(); !held) return held;
 
         auto options = options_;
         options.acts = false;
@@ -285,21 +294,21 @@ class Runner {
         if (!fresh) return fail(fresh.error());
         config_ = std::move(*fresh);
         data_directory_locks_.clear();
-        remembered = load_state(config_.state_dir, boot_).state;
+        remembered = node::load_state(config_.state_dir, boot_).state;
         inherited_ = {};
-        log_.say(Level::info, "upgrade", "the agent acts again", {{"data_dir", config_.server.data_dir}});
+        log_.say(node::Level::info, "upgrade", "the agent acts again", {{"data_dir", config_.server.data_dir}});
         return claim_data_directory(config_.server.data_dir);
     }
 
-    // --- recovery from a lost majority (agent/recovery.hpp)
+    // --- recovery from a lost majority (node/recovery.hpp)
 
     void take_recovery(config::Members members, Agent& agent) {
         if (members.has(*config_.local)) {
             auto fresh = options_.reread(members);
             if (!fresh)
-                return log_.say(Level::error, "members",
+                return log_.say(node::Level::error, "members",
                                 "could not load the recovered membership: " + fresh.error().what);
-            if (is_still_member(config_, *fresh)) {
+            if (node::is_still_member(config_, *fresh)) {
                 recovered_ = std::move(members);
                 reload_ = true;
                 return agent.stop_when_idle();
@@ -308,7 +317,7 @@ class Runner {
             members = config::members_of(*fresh, members.edition).value_or(config::Members{members.edition, {}});
         }
         const std::string text = "the cluster was recovered without this host: pgcm stops the server and ends";
-        log_.say(Level::error, "members", text, {{"hint", "`pgcm join` adds this host again"}});
+        log_.say(node::Level::error, "members", text, {{"hint", "`pgcm join` adds this host again"}});
         note(text);
         recovered_ = std::move(members);
         ending_ = removed_ = true;
@@ -329,7 +338,8 @@ class Runner {
                 co_return agent.stop_when_idle();
             }
             if (config_.policy.quorum == Quorum::any || agent.state().no_primary_since)
-                running = on_disk_thread([directory = config_.state_dir] { return is_recovery_running(directory); });
+                running = on_disk_thread(
+                    [directory = config_.state_dir] { return node::is_held(directory, node::HoldReason::promotion); });
         }
     }
 
@@ -345,12 +355,11 @@ class Runner {
         const auto members = std::exchange(recovered_, std::nullopt);
         const bool suspends = std::exchange(suspends_, false) && !ending_;
         if (!members && !suspends) return {};
-        if (removed_) return stand_down(config_, *members).and_then([this] { return drop_guard(); });
+        if (removed_) return node::stand_down(config_, *members).and_then([this] { return drop_guard(); });
 
         // The last agent's pending writes must not replace the state that a recovery stores.
-        if (const auto written = on_disk_thread([] { return true; }); written.valid())
-            written.wait_for(longest_shutdown);
-        if (auto done = members ? store_recovery(config_, *members, remembered) : suspend(); !done) return done;
+        if (members) await_pending_writes();
+        if (auto done = members ? node::store_recovery(config_, *members, remembered) : suspend(); !done) return done;
 
         auto fresh = options_.reread(std::nullopt);
         if (!fresh) return fail(fresh.error());
@@ -361,16 +370,16 @@ class Runner {
         config_ = std::move(*fresh);
         remembered = failover::state_after_recovery(remembered, config_.policy.members);
         inherited_ = {};
-        log_.say(Level::info, "members", "loaded the membership of the recovered cluster",
+        log_.say(node::Level::info, "members", "loaded the membership of the recovered cluster",
                  {{"members", to_string(config_.policy.members)}});
         return {};
     }
 
     Result<void> suspend() {
-        log_.say(Level::warning, "recover", "the agent is suspended while a command promotes the server");
-        if (auto dropped = drop_guard(); !dropped) return dropped;
-        watch_lock_.unlock();
-        while (!ending_ && (is_recovery_running(config_.state_dir) || !watch_lock_.try_lock("watch"))) {
+        log_.say(node::Level::warning, "recover", "the agent is suspended while a command promotes the server");
+        if (auto held = begin_hold(); !held) return held;
+        while (!ending_ &&
+               (node::is_held(config_.state_dir, node::HoldReason::promotion) || !watch_lock_.try_lock("watch"))) {
             tell_alive();
             std::this_thread::sleep_for(100ms);
             ending_ = signals_.take().value_or(reload_signal) != reload_signal;
@@ -394,13 +403,13 @@ class Runner {
         auto fresh = load_again();
         reload_error_ = fresh ? "" : fresh.error().what;
         if (!fresh)
-            return log_.say(Level::error, "configuration", "kept the old configuration: " + reload_error_,
+            return log_.say(node::Level::error, "configuration", "kept the old configuration: " + reload_error_,
                             {{"hint", fresh.error().hint}});
         config_ = std::move(*fresh);
         reload_ = true;
         Facts facts{{"file", config_.path}};
         if (config_.policy.members != Edition{}) facts.push_back({"members", to_string(config_.policy.members)});
-        log_.say(Level::info, "configuration", "the configuration was read again", facts);
+        log_.say(node::Level::info, "configuration", "the configuration was read again", facts);
         agent.stop_when_idle();
     }
 
@@ -408,16 +417,16 @@ class Runner {
     std::optional<config::Members> told_members_;
     config::Config config_;
     SystemClock clock_;
-    Log log_;
+    node::Log log_;
     std::string boot_;
     http::Publisher publisher_;
     Histogram turns_;
     const std::vector<NativeSocket> passed_ = passed_sockets();
-    DiskWriter disk_;
-    JournalWriter journal_writer_{disk_, clock_, options_.dry_run ? "" : config_.state_dir};
-    ProgressFile progress_{disk_, clock_, config_.state_dir};
-    DiskWriter output_;
-    WorkerLauncher workers_{config_, disk_, clock_, log_};
+    node::DiskWriter disk_;
+    node::JournalWriter journal_writer_{disk_, clock_, options_.dry_run ? "" : config_.state_dir};
+    node::ProgressFile progress_{disk_, clock_, config_.state_dir};
+    node::DiskWriter output_;
+    node::WorkerLauncher workers_{config_, disk_, clock_, log_};
     FileLock watch_lock_;
     std::vector<FileLock> data_directory_locks_;
     std::optional<Guard> guard_;

@@ -94,11 +94,11 @@ SlotLedger parse_slot_ledger(const std::string& document) try {
     return {};
 }
 
-SlotKeeper::SlotKeeper(const config::Config& config, const Clock& clock, DiskWriter& disk, LoopPoster::Post post,
-                       Log& log)
+SlotKeeper::SlotKeeper(const config::Config& config, const Clock& clock, node::DiskWriter& disk,
+                       node::LoopPoster::Post post, node::Log& log)
     : config_(config), clock_(clock), disk_(disk), post_(std::move(post)), log_(log) {
     disk_.submit([this, path = slot_ledger_path(config_), post = post_] {
-        post([this, ledger = parse_slot_ledger(read_file(path).value_or(""))] { ledger_ = stored_ = ledger; });
+        post([this, ledger = parse_slot_ledger(node::read_file(path).value_or(""))] { ledger_ = stored_ = ledger; });
     });
 }
 
@@ -145,10 +145,10 @@ void SlotKeeper::store_ledger() {
         const bool failed_before = next_store_ != BootTime{};
         next_store_ = written ? BootTime{} : clock_.now() + slot_retry_interval;
         if (written) stored_ = ledger;
-        if (!written && !failed_before) log_.say(Level::error, "state", written.error().what);
+        if (!written && !failed_before) log_.say(node::Level::error, "state", written.error().what);
     };
     is_storing_ = disk_.submit([path = slot_ledger_path(config_), text = slot_ledger_document(*ledger_), post = post_,
-                                done] { post([done, written = write_durably(path, text)] { done(written); }); });
+                                done] { post([done, written = node::write_durably(path, text)] { done(written); }); });
 }
 
 asio::awaitable<void> SlotKeeper::execute(std::vector<SlotStep> steps, postgres::Resolver& resolver,
@@ -174,7 +174,8 @@ void SlotKeeper::report(const SlotStep& step, const postgres::Answer<postgres::T
     if (answer) {
         last_error_.erase(step.slot);
         if (!answer->rows.empty())
-            log_.say(is_advance(step) ? Level::debug : Level::info, "slots", describe_slot_step(step) + "; done");
+            log_.say(is_advance(step) ? node::Level::debug : node::Level::info, "slots",
+                     describe_slot_step(step) + "; done");
         return;
     }
 
@@ -187,7 +188,8 @@ void SlotKeeper::report(const SlotStep& step, const postgres::Answer<postgres::T
 
     has_failed_ = true;
     const auto error = postgres::to_error(answer.error(), "could not " + describe_slot_step(step));
-    if (std::exchange(last_error_[step.slot], error.what) != error.what) log_.say(Level::warning, "slots", error.what);
+    if (std::exchange(last_error_[step.slot], error.what) != error.what)
+        log_.say(node::Level::warning, "slots", error.what);
 }
 
 }  // namespace pgcm::agent

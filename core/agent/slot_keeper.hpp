@@ -1,9 +1,9 @@
 #pragma once
 // Carries out plan_slots() on the local server. It works from the agent's probes and beside its actions, so that no
 // failover waits for it, and logs in only when a slot must change. The ledger is <state_dir>/slots.json.
-#include "agent/disk_writer.hpp"
-#include "agent/log.hpp"
 #include "agent/slot_plan.hpp"
+#include "node/disk_writer.hpp"
+#include "node/log.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::agent {
@@ -15,7 +15,8 @@ SlotLedger parse_slot_ledger(const std::string& document);
 class SlotKeeper {
   public:
     // The references outlive it.
-    SlotKeeper(const config::Config& config, const Clock& clock, DiskWriter& disk, LoopPoster::Post post, Log& log);
+    SlotKeeper(const config::Config& config, const Clock& clock, node::DiskWriter& disk, node::LoopPoster::Post post,
+               node::Log& log);
 
     // The steps that are due now, often none. Any others must be passed to execute().
     std::vector<SlotStep> take_due_steps(const View& view, SlotChanges allowed);
@@ -30,9 +31,9 @@ class SlotKeeper {
 
     const config::Config& config_;
     const Clock& clock_;
-    DiskWriter& disk_;
-    LoopPoster::Post post_;
-    Log& log_;
+    node::DiskWriter& disk_;
+    node::LoopPoster::Post post_;
+    node::Log& log_;
 
     std::optional<SlotLedger> ledger_;  // empty until the file is read
     SlotLedger stored_;

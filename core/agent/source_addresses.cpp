@@ -4,11 +4,11 @@
 
 #include <boost/asio/ip/address.hpp>
 
-#include "agent/admission.hpp"
-#include "agent/cipher.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/rules.hpp"
 #include "model/agent_status.hpp"
+#include "node/admission.hpp"
+#include "node/cipher.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -21,11 +21,11 @@ constexpr std::size_t max_sources_length = 128, signature_length = 16;
 std::string signature_of(const NodeName& node, std::string_view list, const std::string& admin_key) {
     if (admin_key.empty()) return {};
     const auto purpose = fmt::format("source addresses {} of {}", list, node.str());
-    return derived_secret(purpose, admin_key).substr(0, signature_length);
+    return node::derived_secret(purpose, admin_key).substr(0, signature_length);
 }
 
-NodeHosts addresses_in(std::string_view list, const NodeName& node) {
-    NodeHosts addresses;
+node::NodeHosts addresses_in(std::string_view list, const NodeName& node) {
+    node::NodeHosts addresses;
     for (const auto& text : postgres::split(list, ',')) {
         boost::system::error_code error;
         const auto address = boost::asio::ip::make_address(text, error);
@@ -38,7 +38,7 @@ NodeHosts addresses_in(std::string_view list, const NodeName& node) {
 
 std::string with_source_addresses(std::string message, const std::set<std::string>& sources,
                                   const config::Config& config, const std::string& admin_key) {
-    const auto configured = configured_host(*config.find(*config.local));
+    const auto configured = node::configured_host(*config.find(*config.local));
     std::string list;
     for (const auto& address : sources)
         if (address != configured && list.size() + address.size() < max_sources_length)

@@ -1,8 +1,8 @@
 #pragma once
 // Each agent reports in its status message from which addresses its host connects, and the others admit those.
-#include "agent/hba_block.hpp"
 #include "config/config.hpp"
 #include "model/view.hpp"
+#include "node/hba_block.hpp"
 
 namespace pgcm::agent {
 
@@ -11,8 +11,8 @@ std::string with_source_addresses(std::string message, const std::set<std::strin
                                   const config::Config& config, const std::string& admin_key);
 
 struct SourceReports {
-    NodeHosts all;
-    NodeHosts authentic;  // signed with this host's admin key
+    node::NodeHosts all;
+    node::NodeHosts authentic;  // signed with this host's admin key
     bool all_members_sign = true;
 };
 SourceReports read_source_reports(const View& view, const config::Config& config, const std::string& admin_key);

@@ -7,8 +7,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
-#include "agent/hba_block.hpp"
 #include "bootstrap/programs.hpp"
+#include "node/hba_block.hpp"
 #include "postgres/conninfo.hpp"
 
 namespace pgcm::bootstrap {
@@ -30,10 +30,10 @@ bool is_host_specific(const std::string& entry) {
 }
 
 bool listens_on(const std::vector<std::string>& entries, const std::string& address) {
-    for (const auto& ip : agent::ip_addresses_of(address)) {
+    for (const auto& ip : node::ip_addresses_of(address)) {
         const std::string_view wildcard = ip.find(':') == std::string::npos ? "0.0.0.0" : "::";
         for (const auto& entry : entries)
-            if (entry == "*" || entry == wildcard || agent::ip_addresses_of(entry).contains(ip)) return true;
+            if (entry == "*" || entry == wildcard || node::ip_addresses_of(entry).contains(ip)) return true;
     }
     return false;
 }
@@ -80,7 +80,7 @@ std::string http_listen_value(const std::string& address, int port) {
 
     // The node's own address may not be configured yet when the agent starts.
     const auto is_ipv6 = [](const std::string& ip) { return ip.find(':') != std::string::npos; };
-    if (std::ranges::any_of(agent::ip_addresses_of(address), is_ipv6))
+    if (std::ranges::any_of(node::ip_addresses_of(address), is_ipv6))
         return fmt::format(R"(["0.0.0.0:{0}", "[::]:{0}"])", port);
     return fmt::format(R"("0.0.0.0:{}")", port);
 }

@@ -1,9 +1,9 @@
 #include "bootstrap/etcd_access.hpp"
 
-#include "bootstrap/blocking.hpp"
 #include "config/members.hpp"
 #include "config/values.hpp"
 #include "etcd/setup.hpp"
+#include "os/blocking.hpp"
 #include "os/effective_user.hpp"
 
 namespace pgcm::bootstrap {

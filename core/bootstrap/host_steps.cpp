@@ -4,8 +4,6 @@
 
 #include <thread>
 
-#include "agent/admission.hpp"
-#include "bootstrap/blocking.hpp"
 #include "bootstrap/debian_units.hpp"
 #include "bootstrap/passfile.hpp"
 #include "bootstrap/programs.hpp"
@@ -14,6 +12,8 @@
 #include "config/load.hpp"
 #include "config/values.hpp"
 #include "model/instance_hint.hpp"
+#include "node/admission.hpp"
+#include "os/blocking.hpp"
 #include "os/effective_user.hpp"
 #include "os/watch_unit.hpp"
 
@@ -87,7 +87,7 @@ Result<void> check_instance_passfile(const HostServer& server, const config::Con
 
 std::set<std::string> hosts_of(const config::Config& config) {
     std::set<std::string> hosts;
-    for (const auto& node : config.nodes) hosts.insert(agent::configured_host(node));
+    for (const auto& node : config.nodes) hosts.insert(node::configured_host(node));
     return hosts;
 }
 
@@ -164,13 +164,13 @@ Result<void> HostSteps::stop_server() {
     return block_on(shutdown.bring_down(never, never, deadline));
 }
 
-StepResult HostSteps::write_hba_block(const agent::HbaBlock& block) const {
+StepResult HostSteps::write_hba_block(const node::HbaBlock& block) const {
     const auto old_text = [&] {
         const EffectiveUser owner{server_.account()};
         return read_file(block.file);
     }();
     if (!old_text) return fail(old_text.error());
-    auto text = agent::with_hba_block(old_text->value_or(""), block);
+    auto text = node::with_hba_block(old_text->value_or(""), block);
     if (!text) return text;
 
     // A running agent may replace the file at the same moment, which makes one attempt fail.

@@ -1,8 +1,8 @@
 #pragma once
 // The steps that init and join share. Each can be repeated after an interruption.
-#include "agent/hba_block.hpp"
 #include "bootstrap/host_server.hpp"
 #include "bootstrap/set_up.hpp"
+#include "node/hba_block.hpp"
 #include "os/clock.hpp"
 #include "server/operation_runner.hpp"
 
@@ -26,7 +26,7 @@ class HostSteps {
     Result<void> start_server();  // returns when it accepts connections
     Result<void> stop_server();
     // Also reloads a running server.
-    StepResult write_hba_block(const agent::HbaBlock& block) const;
+    StepResult write_hba_block(const node::HbaBlock& block) const;
     StepResult write_configuration(const std::string& toml) const;
 
   private:

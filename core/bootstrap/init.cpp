@@ -1,7 +1,5 @@
 #include <fmt/format.h>
 
-#include "agent/admin/key.hpp"
-#include "agent/admission.hpp"
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/etcd_access.hpp"
 #include "bootstrap/host_settings.hpp"
@@ -16,6 +14,8 @@
 #include "config/load.hpp"
 #include "config/upgraded_paths.hpp"
 #include "config/values.hpp"
+#include "node/admin/key.hpp"
+#include "node/admission.hpp"
 #include "os/host_shutdown.hpp"
 #include "os/removal.hpp"
 #include "postgres/lock_keys.hpp"
@@ -185,7 +185,7 @@ class Init {
         address_ = request_.address;
         if (!address_.empty()) return check();
         if (keeps_configuration_) {
-            address_ = agent::configured_host(local_node());
+            address_ = node::configured_host(local_node());
             if (check()) return {};
         }
         return first_host_address().map([&](const std::string& first) { address_ = first; });
@@ -346,17 +346,17 @@ class Init {
         std::string sql;
         for (const auto& node : config_.nodes)
             for (const auto& row : sessions->rows)
-                if (row.at(0) == postgres::session_name(node.name)) sql += agent::record_address_sql(node, *row.at(1));
-        for (const auto& address : agent::ip_addresses_of(address_))
-            sql += agent::record_address_sql(local_node(), address);
+                if (row.at(0) == postgres::session_name(node.name)) sql += node::record_address_sql(node, *row.at(1));
+        for (const auto& address : node::ip_addresses_of(address_))
+            sql += node::record_address_sql(local_node(), address);
         return change_admission(sql);
     }
 
     // Runs the statements, and updates pg_hba.conf without waiting for the agent.
     StepResult change_admission(const std::string& sql) {
-        const auto result = query_as_superuser(server_, sql + agent::admission_sql(config_), "pgcm");
+        const auto result = query_as_superuser(server_, sql + node::admission_sql(config_), "pgcm");
         if (!result) return fail(result.error());
-        auto block = agent::read_admission(config_, *result).block;
+        auto block = node::read_admission(config_, *result).block;
         block.keeps_old_entries = true;  // the agent drops those of a removed node, after a grace period
         return steps_->write_hba_block(block);
     }
@@ -371,7 +371,7 @@ class Init {
         if (!expiry) return fail(expiry.error());
 
         if (auto created = create_directory_for(server_, config_.state_dir); !created) return fail(created.error());
-        auto admin_key = agent::read_or_create_admin_key(config_.state_dir);
+        auto admin_key = node::read_or_create_admin_key(config_.state_dir);
         if (!admin_key) return admin_key;
 
         const Invitation invitation{config::with_members(toml_, *members),

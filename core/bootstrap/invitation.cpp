@@ -10,7 +10,7 @@ constexpr std::string_view schema = "pgcm.invitation/3";
 }  // namespace
 
 std::string password_of(const std::string& code) {
-    return agent::derived_secret("login", code);
+    return node::derived_secret("login", code);
 }
 
 std::string seal(const Invitation& invitation, const std::string& code) {
@@ -23,11 +23,11 @@ std::string seal(const Invitation& invitation, const std::string& code) {
                                      {"is_upgraded", invitation.is_upgraded},
                                      {"instance", invitation.instance}}
                           .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-    return agent::encrypt("seal", code, text);
+    return node::encrypt("seal", code, text);
 }
 
 Result<Invitation> unseal(const std::string& sealed, const std::string& code) try {
-    const auto text = agent::decrypt("seal", code, sealed);
+    const auto text = node::decrypt("seal", code, sealed);
     if (!text) return fail(ErrorCode::refused, "could not decrypt the invitation with this code", new_invitation_hint);
     const auto document = nlohmann::json::parse(*text);
     if (document.at("schema") != schema)

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "agent/cipher.hpp"
 #include "model/error.hpp"
+#include "node/cipher.hpp"
 
 namespace pgcm::bootstrap {
 
@@ -23,8 +23,8 @@ struct Invitation {
 inline constexpr std::string_view invited_role = "pgcm_join";
 inline constexpr const char* new_invitation_hint = "run pgcm init on the primary to get a new join command";
 
-using agent::from_hex;
-using agent::random_secret;
+using node::from_hex;
+using node::random_secret;
 
 std::string password_of(const std::string& code);
 

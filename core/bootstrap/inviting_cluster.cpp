@@ -5,13 +5,13 @@
 
 #include <algorithm>
 
-#include "agent/admission.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
 #include "config/etcd.hpp"
 #include "config/load.hpp"
 #include "config/upgraded_paths.hpp"
 #include "config/values.hpp"
+#include "node/admission.hpp"
 #include "postgres/role_settings.hpp"
 
 namespace pgcm::bootstrap {
@@ -165,14 +165,14 @@ std::optional<config::Members> current_members(const InvitingCluster& cluster, c
     return stored ? config::read_setting(stored->single().value_or("")) : std::nullopt;
 }
 
-Result<agent::HbaBlock> request_admission(const InvitingCluster& cluster, const HostServer& local,
-                                          const config::Config& config) {
+Result<node::HbaBlock> request_admission(const InvitingCluster& cluster, const HostServer& local,
+                                         const config::Config& config) {
     const auto& node = *config.find(*config.local);
     const auto addresses =
-        fmt::format("{{{}}}", fmt::join(agent::source_addresses_towards(agent::member_hosts(config)), ","));
+        fmt::format("{{{}}}", fmt::join(node::source_addresses_towards(node::member_hosts(config)), ","));
     const auto requested = query(local, cluster.login,
                                  fmt::format("SELECT pgcm.request_admission({}, {}, {})", literal(node.name.str()),
-                                             literal(agent::configured_host(node)), literal(addresses)));
+                                             literal(node::configured_host(node)), literal(addresses)));
     if (!requested) return fail(to_error(requested.error(), "could not register this host on the primary"));
 
     const auto& passwords = cluster.invitation.passwords;
@@ -181,9 +181,9 @@ Result<agent::HbaBlock> request_admission(const InvitingCluster& cluster, const 
 
     auto login = cluster.login;
     login.set("user", "pgcm").set("password", passwords.at("pgcm"));
-    const auto result = query(local, login, agent::admission_sql(config));
+    const auto result = query(local, login, node::admission_sql(config));
     if (!result) return fail(to_error(result.error(), "could not read the members' addresses from the primary"));
-    return agent::read_admission(config, *result).block;
+    return node::read_admission(config, *result).block;
 }
 
 }  // namespace pgcm::bootstrap

@@ -1,9 +1,9 @@
 #pragma once
 // What a joining host learns from the cluster with the code of an invitation.
-#include "agent/hba_block.hpp"
 #include "bootstrap/host_server.hpp"
 #include "bootstrap/invitation.hpp"
 #include "config/members.hpp"
+#include "node/hba_block.hpp"
 
 namespace pgcm::bootstrap {
 
@@ -32,7 +32,7 @@ std::optional<config::Members> current_members(const InvitingCluster& cluster, c
 
 // Asks the agents to add this host to pg_hba.conf, and waits until the primary admits it. `config` is this host's.
 // Returns the block for the local pg_hba.conf, with the primary's values for the file and TLS.
-Result<agent::HbaBlock> request_admission(const InvitingCluster& cluster, const HostServer& local,
-                                          const config::Config& config);
+Result<node::HbaBlock> request_admission(const InvitingCluster& cluster, const HostServer& local,
+                                         const config::Config& config);
 
 }  // namespace pgcm::bootstrap

@@ -5,7 +5,6 @@
 #include <set>
 #include <thread>
 
-#include "agent/admin/key.hpp"
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/etcd_access.hpp"
 #include "bootstrap/host_settings.hpp"
@@ -20,6 +19,7 @@
 #include "commands/poolers.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
+#include "node/admin/key.hpp"
 #include "os/clock.hpp"
 #include "os/host_shutdown.hpp"
 #include "os/process.hpp"
@@ -123,8 +123,8 @@ class Join {
             return server::with_detail(store_passwords(server_, cluster_.invitation.passwords, hosts_of(config_)), "");
         });
         steps.step("configuration", "write " + request_.config_file, [&] { return steps.write_configuration(toml_); });
-        steps.step("admin_key", "write " + agent::admin_key_path(config_.state_dir), [&] {
-            return server::with_detail(agent::store_admin_key(config_.state_dir, cluster_.invitation.admin_key), "");
+        steps.step("admin_key", "write " + node::admin_key_path(config_.state_dir), [&] {
+            return server::with_detail(node::store_admin_key(config_.state_dir, cluster_.invitation.admin_key), "");
         });
     }
 
@@ -466,7 +466,7 @@ class Join {
     HostServer server_;
     std::string toml_;
     config::Config config_;  // what toml_ means
-    agent::HbaBlock hba_block_;
+    node::HbaBlock hba_block_;
     bool is_standby_ = false;  // of this cluster already
     bool under_patroni_ = false;
     bool has_default_files_ = false;  // which need no backup

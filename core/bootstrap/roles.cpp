@@ -4,9 +4,9 @@
 
 #include <thread>
 
-#include "agent/hba_block.hpp"
 #include "bootstrap/invitation.hpp"
 #include "bootstrap/sql.hpp"
+#include "node/hba_block.hpp"
 #include "os/clock.hpp"
 #include "postgres/password.hpp"
 
@@ -114,7 +114,7 @@ Result<void> create_roles(const HostServer& server, const RolePlan& plan, const 
 Result<void> test_local_logins(const HostServer& server, const config::Node& node, const std::string& address) {
     // On Debian a host's own name resolves to a loopback address, which the other nodes do not use.
     auto network = node.conninfo;
-    const bool is_ip_address = agent::ip_addresses_of(address).contains(address);
+    const bool is_ip_address = node::ip_addresses_of(address).contains(address);
     if (is_ip_address && network.addresses().size() == 1) network.set("hostaddr", address);
 
     for (const auto& login :

@@ -3,8 +3,8 @@
 #include <boost/asio/this_coro.hpp>
 #include <thread>
 
-#include "bootstrap/blocking.hpp"
 #include "bootstrap/programs.hpp"
+#include "os/blocking.hpp"
 #include "os/clock.hpp"
 #include "os/effective_user.hpp"
 #include "postgres/libpq_variables.hpp"

@@ -4,15 +4,15 @@
 
 #include <algorithm>
 
-#include "agent/move_check.hpp"
-#include "commands/blocking_cluster.hpp"
 #include "config/load.hpp"
 #include "failover/membership/recovery.hpp"
+#include "node/move_check.hpp"
+#include "operation/blocking_cluster.hpp"
 
 namespace pgcm::commands {
 namespace {
 
-using agent::MoveVerdict;
+using node::MoveVerdict;
 
 class AddressesCommand {
   public:
@@ -40,7 +40,7 @@ class AddressesCommand {
 
     void add_step(std::string name, std::string what, StepState state, std::string detail) {
         if (request_.dry_run && state == StepState::done) state = StepState::planned;
-        result_.report.steps.push_back(step_of(std::move(name), std::move(what), state, std::move(detail)));
+        result_.report.steps.push_back(operation::step_of(std::move(name), std::move(what), state, std::move(detail)));
         if (request_.progress) request_.progress(result_.report.steps.back());
     }
 
@@ -61,7 +61,7 @@ class AddressesCommand {
     }
 
     Result<void> check_addresses(config::Moves moves) {
-        checks_ = cluster_.run(agent::check_moves(stored_, std::move(moves)));
+        checks_ = cluster_.run(node::check_moves(stored_, std::move(moves)));
         for (const auto& [move, verdict, why] : checks_)
             if (verdict == MoveVerdict::wrong && is_requested(move))
                 return fail(ErrorCode::refused,
@@ -74,7 +74,7 @@ class AddressesCommand {
         return std::ranges::count(requested_, move.node, &config::Move::node) > 0;
     }
 
-    const agent::MoveCheck* check_of(const NodeName& node) const {
+    const node::MoveCheck* check_of(const NodeName& node) const {
         const auto found = std::ranges::find_if(checks_, [&](const auto& check) { return check.move.node == node; });
         return found == checks_.end() ? nullptr : &*found;
     }
@@ -127,7 +127,7 @@ class AddressesCommand {
 
             const auto* local = check_of(*config_.local);
             const bool lacks_local = local != nullptr && local->verdict == MoveVerdict::unproven;
-            const bool agent_lags = std::ranges::count(checks_, MoveVerdict::verified, &agent::MoveCheck::verdict) > 0;
+            const bool agent_lags = std::ranges::count(checks_, MoveVerdict::verified, &node::MoveCheck::verdict) > 0;
             if (!lacks_local && !agent_lags) return {};
             if (cluster_.clock().now() < deadline) continue;
 
@@ -162,12 +162,12 @@ class AddressesCommand {
         auto moved = config::load(config_.path);
         if (!moved) return fail(moved.error());
         moved->command_timeout = config_.command_timeout;
-        if (!failover::reaches_majority(BlockingCluster{*moved}.probe())) {
+        if (!failover::reaches_majority(operation::BlockingCluster{*moved}.probe())) {
             add_step("store", what, StepState::skipped, "no majority is in reach yet; the next host's command does it");
             return {};
         }
 
-        if (request_.progress) request_.progress(step_of("store", what, StepState::running, ""));
+        if (request_.progress) request_.progress(operation::step_of("store", what, StepState::running, ""));
         const auto stored = store_when_possible(*moved);
         if (!stored)
             return fail(stored.error().code,
@@ -188,12 +188,12 @@ class AddressesCommand {
         }
     }
 
-    BlockingCluster cluster_;
+    operation::BlockingCluster cluster_;
     const config::Config& config_;
     const AddressesRequest& request_;
     config::Config stored_;  // by the membership alone
     config::Moves requested_;
-    std::vector<agent::MoveCheck> checks_;  // of the moves that were pending at the last check
+    std::vector<node::MoveCheck> checks_;  // of the moves that were pending at the last check
     CommandResult result_;
 };
 

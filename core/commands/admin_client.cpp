@@ -4,8 +4,9 @@
 
 #include <algorithm>
 
-#include "agent/admin/key.hpp"
-#include "agent/cipher.hpp"
+#include "node/admin/key.hpp"
+#include "node/cipher.hpp"
+#include "operation/request.hpp"
 
 namespace pgcm::commands {
 
@@ -21,12 +22,12 @@ asio::awaitable<Result<void>> AdminClient::open() {
     if (channel_.is_open()) (void)co_await channel_.exchange();
     if (channel_.is_open()) co_return Result<void>{};
 
-    const auto key = agent::read_admin_key(config_.state_dir);
+    const auto key = node::read_admin_key(config_.state_dir);
     if (!key) co_return fail(key.error());
     key_ = *key;
     last_message_.clear();
     auto conninfo = config_.reach(*config_.find(node_));
-    co_return co_await channel_.open(std::move(conninfo), agent::admin_client_session);
+    co_return co_await channel_.open(std::move(conninfo), node::admin_client_session);
 }
 
 asio::awaitable<Result<void>> AdminClient::authenticate() {
@@ -37,7 +38,7 @@ asio::awaitable<Result<void>> AdminClient::authenticate() {
     const auto challenge = co_await next_message(timeout);
     if (!challenge) co_return fail(ErrorCode::refused, challenge.error().what, challenge.error().hint);
     last_message_ = *challenge;
-    co_return co_await order("hello", user_and_host());
+    co_return co_await order("hello", operation::user_and_host());
 }
 
 asio::awaitable<Result<std::string>> AdminClient::next_message(milliseconds timeout) {
@@ -46,7 +47,7 @@ asio::awaitable<Result<std::string>> AdminClient::next_message(milliseconds time
     for (const auto deadline = clock.now() + timeout; exchanged && clock.now() < deadline;) {
         exchanged = co_await channel_.exchange();
         if (auto message = channel_.receive()) co_return std::move(*message);
-        co_await server::pause_for(agent::admin_poll_interval);
+        co_await server::pause_for(node::admin_poll_interval);
     }
     channel_.close();
 
@@ -56,21 +57,21 @@ asio::awaitable<Result<std::string>> AdminClient::next_message(milliseconds time
                    fmt::format("check that {} runs this version of pgcm: systemctl status pgcm-watch", node_.str()));
 }
 
-asio::awaitable<Result<agent::Fields>> AdminClient::call(agent::Fields request) {
-    const auto encrypted = agent::encrypt(agent::request_purpose(node_, last_message_), key_, agent::pack(request));
+asio::awaitable<Result<node::Fields>> AdminClient::call(node::Fields request) {
+    const auto encrypted = node::encrypt(node::request_purpose(node_, last_message_), key_, node::pack(request));
     channel_.send(encrypted);
     const auto message = co_await next_message(config_.command_timeout);
     if (!message) co_return fail(message.error());
 
-    const auto reply = agent::decrypt(agent::reply_purpose(encrypted), key_, *message);
+    const auto reply = node::decrypt(node::reply_purpose(encrypted), key_, *message);
     if (!reply)
         co_return fail(ErrorCode::refused, "its admin key is missing, or differs from this host's",
-                       agent::admin_key_hint);
+                       node::admin_key_hint);
     last_message_ = *message;
-    co_return agent::unpack_result(*reply).map(agent::unpack);
+    co_return node::unpack_result(*reply).map(node::unpack);
 }
 
-asio::awaitable<Result<void>> AdminClient::order(agent::Fields request) {
+asio::awaitable<Result<void>> AdminClient::order(node::Fields request) {
     const auto reply = co_await call(std::move(request));
     if (!reply) co_return fail(reply.error());
     co_return Result<void>{};
@@ -78,7 +79,7 @@ asio::awaitable<Result<void>> AdminClient::order(agent::Fields request) {
 
 asio::awaitable<Result<postgres::Table>> AdminClient::query(std::string sql) {
     if (auto ready = co_await authenticate(); !ready) co_return fail(ready.error());
-    agent::Fields request{"query", std::move(sql)};
+    node::Fields request{"query", std::move(sql)};
     const auto cells = co_await call(std::move(request));
     if (!cells) co_return fail(cells.error());
 

@@ -1,8 +1,8 @@
 #pragma once
 // Sends requests to the AdminService of one node's agent, authenticated by this host's admin key.
-#include "agent/admin/channel.hpp"
-#include "agent/child_call.hpp"
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
+#include "node/admin/channel.hpp"
+#include "node/child_call.hpp"
 
 namespace pgcm::commands {
 
@@ -20,21 +20,21 @@ class AdminClient {
     // Error: timeout, if the agent may have executed the request.
     template <class... Arguments>
     asio::awaitable<Result<void>> order(const char* operation, const Arguments&... arguments) {
-        return order(agent::Fields{operation, arguments...});
+        return order(node::Fields{operation, arguments...});
     }
-    asio::awaitable<Result<agent::Fields>> call(agent::Fields request);
+    asio::awaitable<Result<node::Fields>> call(node::Fields request);
     // Runs one statement as a superuser in the database pgcm, and returns at most one row. Reconnects if needed.
     asio::awaitable<Result<postgres::Table>> query(std::string sql);
 
     const NodeName& node() const { return node_; }
 
   private:
-    asio::awaitable<Result<void>> order(agent::Fields request);
+    asio::awaitable<Result<void>> order(node::Fields request);
     asio::awaitable<Result<std::string>> next_message(milliseconds timeout);
 
     const config::Config& config_;
     NodeName node_;
-    agent::AdminChannel channel_;
+    node::AdminChannel channel_;
     std::string key_, last_message_;
 };
 

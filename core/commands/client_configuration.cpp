@@ -6,8 +6,8 @@
 #include <boost/algorithm/string/replace.hpp>
 #include <cctype>
 
-#include "agent/pooler/console.hpp"
-#include "agent/pooler/files.hpp"
+#include "node/pooler/console.hpp"
+#include "node/pooler/files.hpp"
 #include "output/units.hpp"
 
 namespace pgcm::commands {
@@ -85,12 +85,12 @@ std::vector<Address> addresses_for(const config::Config& config, const DsnReques
     const auto target = request.target;
     std::vector<Address> addresses;
     if (target == DsnTarget::poolers) {
-        for (const auto& pooler : config.poolers) addresses.push_back(agent::pooler_address(pooler));
+        for (const auto& pooler : config.poolers) addresses.push_back(node::pooler_address(pooler));
         return addresses;
     }
     for (const auto& node : config.nodes) {
         const bool fits = target == DsnTarget::primary ? !node.is_copy() : node.takes_readers() && node.delay == 0ms;
-        if (fits) addresses.push_back(agent::client_address(node));
+        if (fits) addresses.push_back(node::client_address(node));
     }
     return addresses;
 }
@@ -149,7 +149,7 @@ Result<std::string> health_port(const config::Config& config) {
     const auto is_loopback = [](const std::string& host) {
         return host.starts_with("127.") || host.starts_with("localhost") || host.starts_with("[::1]");
     };
-    const bool is_local_cluster = is_loopback(bracketed(agent::client_address(config.nodes.front())));
+    const bool is_local_cluster = is_loopback(bracketed(node::client_address(config.nodes.front())));
     for (const auto& entry : config.serve.listen)
         if (!entry.starts_with("unix:") && (is_local_cluster || !is_loopback(entry)))
             return entry.substr(entry.rfind(':') + 1);
@@ -195,9 +195,8 @@ Result<std::string> haproxy_configuration(const config::Config& config, const Ad
         if (std::ranges::count(names, name) > 0) name += fmt::format("_{}", names.size() + 1);
         names.push_back(name);
 
-        const auto line =
-            fmt::format("    server {} {} check port {}{}\n", name, bracketed(agent::client_address(node)), *port,
-                        config.serve.cert.empty() ? "" : " check-ssl verify none");
+        const auto line = fmt::format("    server {} {} check port {}{}\n", name, bracketed(node::client_address(node)),
+                                      *port, config.serve.cert.empty() ? "" : " check-ssl verify none");
         if (!node.is_copy()) primaries += line;
         standbys += line;
     }

@@ -2,7 +2,7 @@
 // Waits for a state of the whole cluster.
 #include <functional>
 
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
 
 namespace pgcm::commands {
 

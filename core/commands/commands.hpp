@@ -5,9 +5,12 @@
 #include "config/members.hpp"
 #include "model/decision.hpp"
 #include "model/view.hpp"
+#include "operation/steps.hpp"
 #include "server/operations.hpp"
 
 namespace pgcm::commands {
+
+namespace asio = boost::asio;
 
 struct CommandResult {
     View view;
@@ -16,7 +19,7 @@ struct CommandResult {
     OperationReport report;
 };
 
-using Progress = std::function<void(const Step&)>;
+using operation::Progress;
 using Agree = std::function<Result<void>(const std::string& plan)>;  // asked before anything is done
 
 struct Request {

@@ -1,7 +1,7 @@
 #pragma once
 // Stores changes of `pgcm settings` in the table pgcm.deferred_settings, for nodes that are unavailable.
+#include "commands/commands.hpp"
 #include "commands/parameter.hpp"
-#include "commands/shared.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::commands {

@@ -1,6 +1,6 @@
 #pragma once
 // What a membership change has to do where lease.etcd begins, changes or ends, or etcd's share of the votes does.
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
 
 namespace pgcm::commands {
 

@@ -4,13 +4,13 @@
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
-#include "agent/log.hpp"
 #include "commands/fleet.hpp"
 #include "config/shared_serve.hpp"
 #include "failover/alerts.hpp"
 #include "http/fleet.hpp"
 #include "http/server.hpp"
 #include "monitor/observer.hpp"
+#include "node/log.hpp"
 #include "os/clock.hpp"
 #include "os/service_manager.hpp"
 #include "os/signals.hpp"
@@ -39,7 +39,7 @@ class FleetServer {
         tell_stopping();
         signals_.let_end();
         http_.stop();
-        log_.say(agent::Level::info, "stop", "pgcm ends");
+        log_.say(node::Level::info, "stop", "pgcm ends");
         return {};
     }
 
@@ -66,11 +66,10 @@ class FleetServer {
             return done;
         board_.replace(fleet_rows(entries), clock_.now());
 
-        log_.say(agent::Level::info, "configuration", "read " + request_.directory,
-                 {{"clusters", std::ssize(entries)}});
+        log_.say(node::Level::info, "configuration", "read " + request_.directory, {{"clusters", std::ssize(entries)}});
         for (const auto& entry : entries)
-            if (!entry.config) log_.say(agent::Level::error, "configuration", entry.config.error().what);
-        for (const auto& address : http_.addresses()) log_.say(agent::Level::info, "serve", "listening on " + address);
+            if (!entry.config) log_.say(node::Level::error, "configuration", entry.config.error().what);
+        for (const auto& address : http_.addresses()) log_.say(node::Level::info, "serve", "listening on " + address);
 
         reading_ = std::make_shared<const FleetEntries>(std::move(entries));
         spawn(start_for_each(*reading_, [this, reading = reading_](std::size_t i) { return watch(reading, i); }));
@@ -100,7 +99,7 @@ class FleetServer {
         auto entries = load_fleet(request_.directory);
         const auto done = entries ? take(std::move(*entries)) : fail(entries.error());
         if (!done)
-            log_.say(agent::Level::error, "configuration", "kept the old configuration: " + done.error().what,
+            log_.say(node::Level::error, "configuration", "kept the old configuration: " + done.error().what,
                      {{"hint", done.error().hint}});
     }
 
@@ -140,7 +139,7 @@ class FleetServer {
 
     const FleetServeRequest& request_;
     SystemClock clock_;
-    agent::Log log_;
+    node::Log log_;
     Signals signals_;
     const std::vector<NativeSocket> passed_ = passed_sockets();
     http::FleetBoard board_;

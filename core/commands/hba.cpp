@@ -6,10 +6,12 @@
 #include <list>
 #include <map>
 
-#include "agent/admin/key.hpp"
-#include "agent/cipher.hpp"
 #include "commands/admin_client.hpp"
 #include "monitor/observer.hpp"
+#include "node/admin/key.hpp"
+#include "node/cipher.hpp"
+#include "operation/preconditions.hpp"
+#include "os/blocking.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::commands {
@@ -18,11 +20,11 @@ namespace {
 asio::awaitable<Result<std::vector<HbaLine>>> read_hba_lines(server::ServerConnection& server) {
     constexpr std::string_view no_database = "3D000", no_schema = "3F000", no_function = "42883";
     const auto text = co_await server.ask("SELECT encode(pgcm.hba_text(), 'hex')");
-    if (text) co_return hba_lines(agent::from_hex(text->single().value_or("")).value_or(""));
+    if (text) co_return hba_lines(node::from_hex(text->single().value_or("")).value_or(""));
 
     auto error = postgres::to_error(text.error(), "could not read pg_hba.conf on " + server.called());
     const auto& state = text.error().sqlstate;
-    if (state == no_database || state == no_schema || state == no_function) error.hint = agent::admin_key_hint;
+    if (state == no_database || state == no_schema || state == no_function) error.hint = node::admin_key_hint;
     co_return fail(std::move(error));
 }
 
@@ -56,8 +58,8 @@ class HbaCommand {
 
     Result<void> find_nodes(const View& view) {
         const auto serving = primaries(view, cluster_system(view));
-        if (serving.size() > 1) return many_primaries();
-        if (serving.empty()) return no_primary(view);
+        if (serving.size() > 1) return operation::many_primaries();
+        if (serving.empty()) return operation::no_primary(view);
 
         for (const auto* node : view.servers()) {
             if (node == serving.front())
@@ -124,7 +126,7 @@ class HbaCommand {
     // pgcm's own block protects its two roles, but an adopted cluster may use others. The first call records which
     // logins work, and the second one fails if one of those no longer does.
     asio::awaitable<Result<void>> test_logins() {
-        agent::Fields request(1, "test_logins");
+        node::Fields request(1, "test_logins");
         for (const auto& client : agents_) request.push_back(client.node().str());
 
         for (auto& client : agents_) {
@@ -175,7 +177,7 @@ class HbaCommand {
 
     template <class Work>
     asio::awaitable<Result<void>> step(std::string name, std::string what, Work work) {
-        return run_step(report_, request_.progress, std::move(name), std::move(what), std::move(work));
+        return operation::run_step(report_, request_.progress, std::move(name), std::move(what), std::move(work));
     }
 
     const config::Config& config_;
@@ -184,7 +186,7 @@ class HbaCommand {
     SystemClock clock_;
     monitor::Observer observer_;
     std::list<AdminClient> agents_;  // the primary's is the first
-    std::map<NodeName, agent::Fields> login_errors_;
+    std::map<NodeName, node::Fields> login_errors_;
     std::string unavailable_, version_;
     EditedHba edited_;
     bool may_be_stored_ = false;
@@ -194,27 +196,23 @@ class HbaCommand {
 }  // namespace
 
 Result<std::vector<HbaFile>> list_hba(const config::Config& config) {
-    using Files = std::vector<HbaFile>;
-    return run_blocking<Files>([&](asio::io_context& io) -> asio::awaitable<Result<Files>> {
-        postgres::Resolver resolver;
-        Files files;
-        for (const auto& node : config.nodes) {
-            server::ServerConnection server(io.get_executor(), resolver, schema_conninfo(config, node.name),
-                                            node.name.str(), config.command_timeout);
-            auto lines = co_await read_hba_lines(server);
-            files.push_back({node.name, std::move(lines)});
-        }
-        if (std::ranges::none_of(files, [](const HbaFile& file) { return file.lines.has_value(); }))
-            co_return fail(files.at(0).lines.error());
-        co_return files;
-    });
+    asio::io_context io{1};
+    postgres::Resolver resolver;
+    std::vector<HbaFile> files;
+    for (const auto& node : config.nodes) {
+        server::ServerConnection server(io.get_executor(), resolver, schema_conninfo(config, node.name),
+                                        node.name.str(), config.command_timeout);
+        files.push_back({node.name, block_on(io, read_hba_lines(server))});
+    }
+    if (std::ranges::none_of(files, [](const HbaFile& file) { return file.lines.has_value(); }))
+        return fail(files.at(0).lines.error());
+    return files;
 }
 
 Result<OperationReport> change_hba(const config::Config& config, const HbaRequest& request) {
-    return run_blocking<OperationReport>([&](asio::io_context& io) -> asio::awaitable<Result<OperationReport>> {
-        HbaCommand command(config, request, io);  // its sessions end before the loop does
-        co_return co_await command.run();
-    });
+    asio::io_context io{1};
+    HbaCommand command(config, request, io);
+    return block_on(io, command.run());
 }
 
 }  // namespace pgcm::commands

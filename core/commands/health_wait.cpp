@@ -1,9 +1,9 @@
 #include "commands/health_wait.hpp"
 
-#include "commands/blocking_cluster.hpp"
 #include "config/load.hpp"
 #include "failover/alerts.hpp"
 #include "failover/maintenance.hpp"
+#include "operation/blocking_cluster.hpp"
 #include "output/words.hpp"
 
 namespace pgcm::commands {
@@ -21,7 +21,7 @@ std::string health_obstacle(const View& view, const Policy& policy) {
 }  // namespace
 
 HealthWait wait_for_health(config::Config config, milliseconds timeout, bool with_inventory, const Progress& progress) {
-    std::optional<BlockingCluster> cluster{std::in_place, config};
+    std::optional<operation::BlockingCluster> cluster{std::in_place, config};
     const SystemClock clock;
     const auto began = clock.now();
     std::string reported;
@@ -33,7 +33,8 @@ HealthWait wait_for_health(config::Config config, milliseconds timeout, bool wit
         const auto state = !is_over ? StepState::running : obstacle.empty() ? StepState::done : StepState::failed;
         const bool is_news = is_over ? !reported.empty() : obstacle != reported;
         if (progress && is_news)
-            progress(step_of("wait", "wait until the cluster is healthy", state, obstacle, to_ms(clock.now() - began)));
+            progress(operation::step_of("wait", "wait until the cluster is healthy", state, obstacle,
+                                        to_ms(clock.now() - began)));
         if (is_over) return {view, config.policy, obstacle};
         reported = obstacle;
 

@@ -5,13 +5,8 @@
 #include <boost/asio/signal_set.hpp>
 #include <csignal>
 
-#include "agent/hooks.hpp"
-#include "agent/journal_writer.hpp"
-#include "agent/local_node.hpp"
-#include "agent/state_store.hpp"
-#include "commands/agent_suspension.hpp"
 #include "commands/cluster_wait.hpp"
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
@@ -19,6 +14,12 @@
 #include "failover/sync_names.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
+#include "node/hooks.hpp"
+#include "node/journal_writer.hpp"
+#include "node/local_node.hpp"
+#include "node/state_store.hpp"
+#include "operation/agent_hold.hpp"
+#include "operation/preconditions.hpp"
 #include "os/clock.hpp"
 #include "os/lock.hpp"
 #include "output/words.hpp"
@@ -36,7 +37,7 @@ class Command {
           begins_(std::move(begins)),
           observer_(io.get_executor(), config, clock_),
           hooks_(io.get_executor(), config, clock_,
-                 [this](agent::Level level, const std::string& text, const Facts&) { hook_said(level, text); }),
+                 [this](node::Level level, const std::string& text, const Facts&) { hook_said(level, text); }),
           progress_(disk_, clock_, config.state_dir),
           local_node_(config, clock_, request.dry_run, [this](const Step& step) { tell(step); }),
           host_(config, clock_, observer_.resolver(), [this] { return local_node_.inspect(); }) {}
@@ -79,9 +80,9 @@ class Command {
         answer_.view = observer_.view(host_.latest());
     }
 
-    void hook_said(agent::Level level, const std::string& text) {
-        if (level == agent::Level::error && request_.progress)
-            request_.progress(step_of("hook", "a hook failed", StepState::skipped, text));
+    void hook_said(node::Level level, const std::string& text) {
+        if (level == node::Level::error && request_.progress)
+            request_.progress(operation::step_of("hook", "a hook failed", StepState::skipped, text));
     }
 
     void tell(const Step& step) {
@@ -96,7 +97,7 @@ class Command {
             clock_.wall(), *config_.local, std::string(name_of(request_.kind)), {}, state, to_ms(clock_.now() - began),
             text,          user_name()};
         hooks_.tell(event);
-        (void)agent::append_to_journal(config_.state_dir, output::write_event(event));
+        (void)node::append_to_journal(config_.state_dir, output::write_event(event));
     }
 
     // before_promote has a veto, which --force overrides; what it took its time for is looked at anew.
@@ -110,14 +111,14 @@ class Command {
         const Reason why{Rule::hook_vetoed, config_.local, {{"message", *against}}};
         answer_.reasons.push_back(why);
         if (request_.force) co_return Result<void>{};
-        co_return fail(ErrorCode::refused, answer_.action + ": " + told(why),
+        co_return fail(ErrorCode::refused, answer_.action + ": " + operation::told(why),
                        "resolve what the hook reports, or override it with --force");
     }
 
     std::optional<NodeName> target() const { return request_.to ? request_.to : failover::other_primary(answer_.view); }
 
     Result<CommandResult> nobody_to_follow() const {
-        if (auto error = failed_login(answer_.view)) return fail(std::move(*error));
+        if (auto error = operation::failed_login(answer_.view)) return fail(std::move(*error));
         std::string primaries, others;
         for (const auto& node : answer_.view.nodes) {
             if (node.node == config_.local) continue;
@@ -137,7 +138,7 @@ class Command {
                     "start the primary, or promote the standby that `pgcm elect` shows");
     }
 
-    State known() const { return agent::load_state(config_.state_dir, boot_id()).state; }
+    State known() const { return node::load_state(config_.state_dir, boot_id()).state; }
 
     bool needs_lease() const {
         return request_.kind == ActionKind::promote && config_.policy.quorum == Quorum::majority;
@@ -184,7 +185,8 @@ class Command {
         if (request_.force)
             std::erase_if(standing, [](const Reason& reason) { return !failover::is_impossible(reason.rule); });
         if (standing.empty()) return {};
-        const auto what = (request_.kind == ActionKind::rejoin ? "demote" : answer_.action) + ": " + told(standing);
+        const auto what =
+            (request_.kind == ActionKind::rejoin ? "demote" : answer_.action) + ": " + operation::told(standing);
         const bool helpless = std::any_of(answer_.reasons.begin(), answer_.reasons.end(),
                                           [](const Reason& reason) { return failover::is_impossible(reason.rule); });
         // Nobody else would do it.
@@ -204,7 +206,8 @@ class Command {
         const bool is_only_primary = serving.size() == 1 && serving.front()->node == config_.local;
         if (request_.kind != ActionKind::promote || !is_only_primary) return false;
 
-        const auto step = step_of("promote", answer_.action, StepState::skipped, "it is the primary already");
+        const auto step =
+            operation::step_of("promote", answer_.action, StepState::skipped, "it is the primary already");
         answer_.report = {"promote", request_.dry_run, {step}};
         if (request_.progress) request_.progress(step);
         return true;
@@ -218,8 +221,9 @@ class Command {
         const bool well = accepts_as(Role::standby, local) && streams(local, primary, config_.policy) &&
                           !diverged(local, primary).value_or(true);
         if (!well) return false;
-        const auto step = step_of("prove_streaming", fmt::format("make {} a standby of {}", local.node.str(), to.str()),
-                                  StepState::skipped, "already streaming; use --method basebackup to re-clone it");
+        const auto step =
+            operation::step_of("prove_streaming", fmt::format("make {} a standby of {}", local.node.str(), to.str()),
+                               StepState::skipped, "already streaming; use --method basebackup to re-clone it");
         answer_.report = {"rejoin", request_.dry_run, {step}};
         if (request_.progress) request_.progress(step);
         return true;
@@ -239,8 +243,8 @@ class Command {
     Result<void> note_force() const {
         if (answer_.reasons.empty() || request_.kind != ActionKind::promote || request_.dry_run) return {};
         Forced forced{clock_.wall(), *config_.local, user_name(), request_.why, {}};
-        for (const auto& reason : answer_.reasons) forced.overridden.push_back(told(reason));
-        return agent::append_to_journal(config_.state_dir, output::write_forced(forced));
+        for (const auto& reason : answer_.reasons) forced.overridden.push_back(operation::told(reason));
+        return node::append_to_journal(config_.state_dir, output::write_forced(forced));
     }
 
     std::string fate_of_data(const NodeName& to) const {
@@ -263,18 +267,18 @@ class Command {
                                : fmt::format("{} will become a standby of {}; its server is stopped meanwhile.{}",
                                              config_.local->str(), to.str(),
                                              request_.kind == ActionKind::rejoin ? fate_of_data(to) : "");
-        for (const auto& reason : answer_.reasons) text += "\nOverridden: " + told(reason);
+        for (const auto& reason : answer_.reasons) text += "\nOverridden: " + operation::told(reason);
         return text;
     }
 
     asio::awaitable<Result<OperationReport>> promote(server::Site& site) {
-        AgentSuspension suspension(config_.state_dir);
+        operation::AgentHold hold(config_.state_dir, node::HoldReason::promotion);
         if (forced_term() != 0 && !request_.dry_run) {
-            const auto suspended = co_await suspension.begin("promote", config_.command_timeout);
+            const auto suspended = co_await hold.begin("promote", config_.command_timeout);
             if (!suspended) co_return fail(suspended.error());
             co_await look();  // the agents may have elected a primary meanwhile
         }
-        server::PromoteRequest promotion{local_node_.peer_slots(true), {}, agent::promotion_id(), forced_term()};
+        server::PromoteRequest promotion{local_node_.peer_slots(true), {}, node::promotion_id(), forced_term()};
         co_return co_await server::promote(site, std::move(promotion));
     }
 
@@ -308,7 +312,7 @@ class Command {
     asio::awaitable<Result<CommandResult>> sync_standby() {
         const auto* local = answer_.view.find(*config_.local);
         answer_.action = "set synchronous_standby_names";
-        if (auto error = failed_login(answer_.view)) co_return fail(std::move(*error));
+        if (auto error = operation::failed_login(answer_.view)) co_return fail(std::move(*error));
         if (!accepts_as(Role::primary, *local))
             co_return fail(ErrorCode::refused, config_.local->str() + " is not a running primary (not_primary)",
                            "run it on the primary's host");
@@ -329,7 +333,7 @@ class Command {
         co_await hooks_.settled();
         if (!done) co_return fail(done.error());
         const auto state_of_step = request_.dry_run ? StepState::planned : StepState::done;
-        answer_.report.steps.push_back(step_of("set_sync_names", *done, state_of_step, ""));
+        answer_.report.steps.push_back(operation::step_of("set_sync_names", *done, state_of_step, ""));
         co_return answer_;
     }
 
@@ -338,10 +342,10 @@ class Command {
     std::function<void()> begins_;
     SystemClock clock_;
     monitor::Observer observer_;
-    agent::Hooks hooks_;
-    agent::DiskWriter disk_;
-    agent::ProgressFile progress_;
-    agent::LocalNode local_node_;
+    node::Hooks hooks_;
+    node::DiskWriter disk_;
+    node::ProgressFile progress_;
+    node::LocalNode local_node_;
     monitor::HostWatch host_;
     CommandResult answer_;
 };
@@ -351,7 +355,7 @@ class Command {
 Result<CommandResult> by_hand(config::Config config, const Request& request) {
     FileLock lock;
     if (!request.dry_run) {
-        if (auto ready = agent::prepare_state_dir(config.state_dir); !ready) return fail(ready.error());
+        if (auto ready = node::prepare_state_dir(config.state_dir); !ready) return fail(ready.error());
         auto taken = FileLock::take(config.state_dir + "/operation.lock", std::string(name_of(request.kind)));
         if (!taken) return fail(taken.error());
         lock = std::move(*taken);

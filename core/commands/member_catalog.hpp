@@ -1,6 +1,6 @@
 #pragma once
 // The statements of a membership change on the nodes.
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::commands {

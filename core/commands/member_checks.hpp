@@ -1,6 +1,6 @@
 #pragma once
 // What a membership change verifies before it starts, and the plan that it shows.
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
 
 namespace pgcm::commands {
 

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "agent/pooler/console.hpp"
 #include "commands/etcd_change.hpp"
 #include "commands/member_catalog.hpp"
 #include "commands/member_checks.hpp"
@@ -20,6 +19,9 @@
 #include "failover/membership/members.hpp"
 #include "model/login.hpp"
 #include "monitor/observer.hpp"
+#include "node/pooler/console.hpp"
+#include "operation/preconditions.hpp"
+#include "os/blocking.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -135,7 +137,7 @@ class MembersCommand {
         };
         std::string what = fmt::format("give etcd {} of {} votes", target_.lease.etcd.votes, target_.policy.voters());
         std::string name = "etcd_votes";
-        co_return co_await run_step(answer_.report, request_.progress, name, what, work);
+        co_return co_await operation::run_step(answer_.report, request_.progress, name, what, work);
     }
 
     // It holds the membership lock from one change to the next.
@@ -237,8 +239,8 @@ class MembersCommand {
         target_ = std::move(target);
 
         const auto serving = primaries(answer_.view, cluster_system(answer_.view));
-        if (serving.size() > 1) return many_primaries();
-        if (serving.empty()) return no_primary(answer_.view);
+        if (serving.size() > 1) return operation::many_primaries();
+        if (serving.empty()) return operation::no_primary(answer_.view);
         const auto primary = serving.front()->node;
         if (const auto* after = target_.find(primary); after == nullptr || after->is_copy())
             return fail(ErrorCode::refused, primary.str() + " is the primary",
@@ -283,14 +285,14 @@ class MembersCommand {
         const auto& node = missing->node.str();
         const auto problem = fmt::format("pooler {} {} for {}", missing->pooler.str(),
                                          missing->is_certain ? "has no file" : "could not be asked for its file", node);
-        const auto remedy = fmt::format("{}; then run: pgcm alter {} nofailover=false", agent::pooler_files_hint, node);
+        const auto remedy = fmt::format("{}; then run: pgcm alter {} nofailover=false", node::pooler_files_hint, node);
         if (!request_.adds)
             co_return fail(ErrorCode::refused, problem, "make this change with nofailover=true; " + remedy);
 
         request_.adds->nofailover = true;
         const auto& step = answer_.report.steps.emplace_back(
-            step_of(std::string{pooler_files_step}, "allow the promotion of " + node, StepState::skipped,
-                    fmt::format("{}, which therefore has nofailover = true: {}", problem, remedy)));
+            operation::step_of(std::string{pooler_files_step}, "allow the promotion of " + node, StepState::skipped,
+                               fmt::format("{}, which therefore has nofailover = true: {}", problem, remedy)));
         if (request_.progress) request_.progress(step);
         co_return plan_request();
     }
@@ -339,7 +341,8 @@ class MembersCommand {
                                                                            : run_machine(primary);
             };
             std::string name{name_of(step.kind)};
-            auto done = co_await run_step(answer_.report, request_.progress, name, description_of(step.kind), work);
+            auto done =
+                co_await operation::run_step(answer_.report, request_.progress, name, description_of(step.kind), work);
             if (!done) co_return done;
         }
         co_return Result<void>{};
@@ -469,10 +472,9 @@ class MembersCommand {
 }  // namespace
 
 Result<CommandResult> change_members(config::Config config, const MembersRequest& request) {
-    return run_blocking([&](asio::io_context& io) -> asio::awaitable<Result<CommandResult>> {
-        MembersCommand command(io, config, request);  // its sessions end before the loop does
-        co_return co_await command.run();
-    });
+    asio::io_context io{1};
+    MembersCommand command(io, config, request);
+    return block_on(io, command.run());
 }
 
 }  // namespace pgcm::commands

@@ -6,11 +6,11 @@
 #include <boost/asio/ip/network_v4.hpp>
 #include <boost/asio/ip/network_v6.hpp>
 
-#include "commands/blocking_cluster.hpp"
 #include "commands/fleet.hpp"
 #include "config/etcd.hpp"
 #include "config/sources.hpp"
 #include "config/values.hpp"
+#include "operation/blocking_cluster.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -28,7 +28,8 @@ bool is_needed_to_monitor(const config::Entry& entry, const config::Config& conf
     return is_in_file && entry.label != "lease.watchdog" && std::ranges::count(sections, section) > 0;
 }
 
-Result<std::string> password_for(BlockingCluster& cluster, const postgres::Conninfo& conninfo, const NodeName& voter) {
+Result<std::string> password_for(operation::BlockingCluster& cluster, const postgres::Conninfo& conninfo,
+                                 const NodeName& voter) {
     postgres::Session session{cluster.executor(), cluster.resolver()};
     const auto opened =
         cluster.run(session.connect(conninfo, std::max<milliseconds>(cluster.config().policy.probe_timeout, 5s)));
@@ -64,7 +65,7 @@ Result<std::string> monitoring_configuration(const config::Config& config) {
     // Roles replicate, so any node tells the password of all. The local socket may need none.
     auto remote = config;
     remote.local.reset();
-    BlockingCluster cluster{remote};
+    operation::BlockingCluster cluster{remote};
     Result<std::string> password = fail("there is no node");
     for (const auto& node : remote.nodes)
         if (!password) password = password_for(cluster, remote.reach(node), node.name);

@@ -4,8 +4,8 @@
 
 #include <boost/asio/this_coro.hpp>
 
-#include "agent/admin/superuser.hpp"
-#include "agent/reload.hpp"
+#include "node/admin/superuser.hpp"
+#include "node/reload.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -87,7 +87,7 @@ asio::awaitable<Result<postgres::Table>> NodeSettings::run_privileged(std::strin
 
     auto table = co_await server_.ask(std::move(sql));
     if (table) co_return std::move(*table);
-    co_return fail(agent::statement_error(table.error()));
+    co_return fail(node::statement_error(table.error()));
 }
 
 asio::awaitable<Result<void>> NodeSettings::prepare(const std::vector<Parameter>& changes) {
@@ -157,7 +157,7 @@ asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& cha
 asio::awaitable<Result<std::string>> NodeSettings::test_start(const std::vector<Parameter>& changes) {
     if (auto ready = co_await admin_.authenticate(); !ready) co_return fail(ready.error());
 
-    agent::Fields request{"test_start"};
+    node::Fields request{"test_start"};
     for (const auto& change : changes)
         request.push_back(change.resets ? change.name : change.name + "=" + change.value);
     const auto reply = co_await admin_.call(std::move(request));
@@ -215,7 +215,7 @@ std::string NodeSettings::pending_undo(const std::vector<Parameter>& changes) co
 
 asio::awaitable<Result<void>> NodeSettings::reload() {
     auto done = co_await server_.order("reload", "SELECT 1");  // reconnects after a restart
-    if (done) done = co_await agent::reload_and_wait(server_.session(), server_.called(), timeout_);
+    if (done) done = co_await node::reload_and_wait(server_.session(), server_.called(), timeout_);
     co_return done;
 }
 

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "commands/admin_client.hpp"
+#include "commands/commands.hpp"
 #include "commands/parameter.hpp"
-#include "commands/shared.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::commands {

@@ -3,11 +3,14 @@
 
 #include <filesystem>
 
-#include "agent/journal_writer.hpp"
-#include "agent/state_store.hpp"
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
 #include "model/agent_status.hpp"
 #include "monitor/observer.hpp"
+#include "node/journal_writer.hpp"
+#include "node/state_store.hpp"
+#include "operation/preconditions.hpp"
+#include "operation/request.hpp"
+#include "os/blocking.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
 #include "postgres/role_settings.hpp"
@@ -52,7 +55,7 @@ class PauseCommand {
         answer_.action = request_.ends ? "resume" : "pause";
         answer_.report = {answer_.action, request_.dry_run, {}};
         const auto serving = primaries(answer_.view, cluster_system(answer_.view));
-        if (serving.size() > 1) co_return many_primaries();
+        if (serving.size() > 1) co_return operation::many_primaries();
         if (serving.empty()) co_return co_await without_primary();
         co_return co_await on(*serving.front());
     }
@@ -60,17 +63,17 @@ class PauseCommand {
   private:
     void tell(StepState state, std::string what, std::string detail) {
         if (state == StepState::done) note(what + "; " + detail);
-        answer_.report.steps.push_back(step_of(answer_.action, std::move(what), state, std::move(detail)));
+        answer_.report.steps.push_back(operation::step_of(answer_.action, std::move(what), state, std::move(detail)));
     }
 
     // Into the journal of this host's agent, where there is one: the setting does not tell who took it out.
     void note(const std::string& text) const {
         std::error_code ignored;
-        if (!config_.local || !std::filesystem::exists(agent::journal_path(config_.state_dir), ignored)) return;
+        if (!config_.local || !std::filesystem::exists(node::journal_path(config_.state_dir), ignored)) return;
         const OperationEvent event{
             clock_.wall(), *config_.local, answer_.action, {}, EventState::done, to_ms(clock_.now() - began_),
             text,          user_name()};
-        (void)agent::append_to_journal(config_.state_dir, output::write_event(event));
+        (void)node::append_to_journal(config_.state_dir, output::write_event(event));
     }
 
     static std::string words_of(const Pause& pause) {
@@ -81,7 +84,7 @@ class PauseCommand {
 
     Pause wanted() const {
         const auto now = std::chrono::floor<milliseconds>(clock_.wall());
-        Pause pause{user_and_host(), request_.why, now, std::nullopt};
+        Pause pause{operation::user_and_host(), request_.why, now, std::nullopt};
         if (request_.lasts) pause.until = now + *request_.lasts;
         return pause;
     }
@@ -114,7 +117,7 @@ class PauseCommand {
     // The local pause comes last, because this host's marker holds only one.
     std::vector<Pause> pauses_to_end() const {
         const auto& view = answer_.view;
-        const auto own = pause_of(view, agent::load_state(config_.state_dir, boot_id()).state.pause);
+        const auto own = pause_of(view, node::load_state(config_.state_dir, boot_id()).state.pause);
         std::vector<Pause> pauses;
         for (const auto* server : view.servers()) {
             const auto pause = runs_agent(server->node, view) ? pause_for_agent(server->node, view) : std::nullopt;
@@ -127,13 +130,13 @@ class PauseCommand {
     // No catalog can be written. The local agent reads a marker and reports it, and the other agents adopt it.
     asio::awaitable<Result<CommandResult>> without_primary() {
         const auto& view = answer_.view;
-        if (!request_.ends) co_return no_primary(view);
-        if (!config_.local) co_return no_primary(view, "run `pgcm resume` on the host of a node");
+        if (!request_.ends) co_return operation::no_primary(view);
+        if (!config_.local) co_return operation::no_primary(view, "run `pgcm resume` on the host of a node");
 
         const std::string what = "resume the cluster through its agents, because there is no primary";
         const auto pauses = pauses_to_end();
         if (pauses.empty()) {
-            if (auto error = failed_login(view)) co_return fail(std::move(*error));
+            if (auto error = operation::failed_login(view)) co_return fail(std::move(*error));
             tell(StepState::skipped, what, "it is not paused");
             co_return answer_;
         }
@@ -156,8 +159,8 @@ class PauseCommand {
                            "start it, or run `pgcm resume` on " + waiting.front());
         if (request_.dry_run) co_return Result<void>{};
 
-        if (auto ready = agent::prepare_state_dir(config_.state_dir); !ready) co_return ready;
-        if (auto written = agent::write_resume_marker(config_.state_dir, pause); !written) co_return written;
+        if (auto ready = node::prepare_state_dir(config_.state_dir); !ready) co_return ready;
+        if (auto written = node::write_resume_marker(config_.state_dir, pause); !written) co_return written;
 
         const auto deadline = clock_.now() + std::min(resume_timeout, config_.command_timeout);
         while (!waiting.empty() && clock_.now() < deadline) {
@@ -184,10 +187,9 @@ class PauseCommand {
 }  // namespace
 
 Result<CommandResult> pause(config::Config config, const PauseRequest& request) {
-    return run_blocking([&](asio::io_context& io) -> asio::awaitable<Result<CommandResult>> {
-        PauseCommand command(io, config, request);  // its sessions end before the loop does
-        co_return co_await command.run();
-    });
+    asio::io_context io{1};
+    PauseCommand command(io, config, request);
+    return block_on(io, command.run());
 }
 
 }  // namespace pgcm::commands

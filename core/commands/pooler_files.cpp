@@ -4,20 +4,21 @@
 
 #include <algorithm>
 
-#include "agent/pooler/checks.hpp"
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
+#include "node/pooler/checks.hpp"
+#include "os/blocking.hpp"
 #include "os/files.hpp"
 #include "output/units.hpp"
 
 namespace pgcm::commands {
 namespace {
 
-using agent::DatabaseEntry;
-using agent::SiteEntries;
+using node::DatabaseEntry;
+using node::SiteEntries;
 
 // The path is one of the pooler's host.
 Result<std::string> read_included_copy(const std::string& path, const std::string& directory,
-                                       const agent::PoolerLayout& layout) {
+                                       const node::PoolerLayout& layout) {
     const auto prefix = without_trailing_slash(layout.directory) + "/";
     const auto copy = directory + "/" + (path.starts_with(prefix) ? path.substr(prefix.size()) : base_name(path));
     const auto text = read_file(copy);
@@ -49,14 +50,14 @@ asio::awaitable<Result<SiteEntries>> sort_entries(std::vector<DatabaseEntry> ent
     };
 
     // The file that pgcm prints names the primary of that day, which may have left the cluster since.
-    const auto printed_route = std::ranges::find(entries, agent::route_database, &DatabaseEntry::name);
+    const auto printed_route = std::ranges::find(entries, node::route_database, &DatabaseEntry::name);
 
     for (const auto& entry : entries) {
-        if (agent::is_own_pooler_entry(entry.name)) continue;
+        if (node::is_own_pooler_entry(entry.name)) continue;
         const bool is_named = std::ranges::count(named, entry.name) > 0;
         const bool is_kept = std::ranges::count(kept, entry.name) > 0;
         std::vector<NodeName> nodes;
-        if (!is_named && !is_kept) nodes = co_await agent::nodes_at(entry.address, config, resolver);
+        if (!is_named && !is_kept) nodes = co_await node::nodes_at(entry.address, config, resolver);
 
         const bool is_on_route = printed_route != entries.end() && entry.address == printed_route->address;
         const bool follows = is_named || !nodes.empty() || (is_on_route && !is_kept);
@@ -84,7 +85,7 @@ asio::awaitable<Result<SiteEntries>> sort_entries(std::vector<DatabaseEntry> ent
 }  // namespace
 
 Result<std::optional<SiteEntries>> read_site_entries(const config::Config& config, const std::string& directory,
-                                                     const agent::PoolerLayout& layout,
+                                                     const node::PoolerLayout& layout,
                                                      const std::vector<std::string>& kept) {
     const auto path = directory + "/pgbouncer.ini";
     const auto text = read_file(path);
@@ -92,7 +93,7 @@ Result<std::optional<SiteEntries>> read_site_entries(const config::Config& confi
     if (!*text && kept.empty()) return std::nullopt;
     if (!*text) return fail(ErrorCode::usage, "--keep needs " + path, "copy the pooler's pgbouncer.ini there");
 
-    const auto entries = agent::read_database_entries(
+    const auto entries = node::read_database_entries(
         **text, path, [&](const std::string& included) { return read_included_copy(included, directory, layout); });
     if (!entries) return fail(entries.error());
     for (const auto& name : kept) {
@@ -102,9 +103,7 @@ Result<std::optional<SiteEntries>> read_site_entries(const config::Config& confi
             return fail(ErrorCode::usage, name + " is named by both --keep and --database");
     }
 
-    return run_blocking<SiteEntries>([&](asio::io_context&) {
-        return sort_entries(with_named_databases(*entries, layout.databases), config, layout.databases, kept);
-    });
+    return block_on(sort_entries(with_named_databases(*entries, layout.databases), config, layout.databases, kept));
 }
 
 }  // namespace pgcm::commands

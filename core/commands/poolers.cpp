@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "agent/pooler/checks.hpp"
-#include "commands/blocking_cluster.hpp"
 #include "config/transition.hpp"
+#include "node/pooler/checks.hpp"
+#include "operation/blocking_cluster.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::commands {
@@ -12,7 +12,7 @@ namespace {
 
 std::string node_at(const config::Config& config, const Address& address) {
     if (address.host.empty()) return {};
-    const auto node = std::ranges::find(config.nodes, address, agent::client_address);
+    const auto node = std::ranges::find(config.nodes, address, node::client_address);
     return node != config.nodes.end() ? node->name.str() : fmt::format("{}:{}", address.host, address.port);
 }
 
@@ -35,28 +35,28 @@ Result<void> check_not_in_file(const config::Config& config, const NodeName& nam
 }
 
 // The files of the nodes replace the entries of pgbouncer.ini, and must have been written from it.
-Result<void> check_entries_are_kept(const agent::PoolerState& before, const agent::PoolerState& after,
+Result<void> check_entries_are_kept(const node::PoolerState& before, const node::PoolerState& after,
                                     const config::Pooler& pooler) {
     if (before.route.host.empty() && after.following.empty())
         return fail(ErrorCode::refused,
                     "the files of the nodes were not written from the pgbouncer.ini of pooler " + pooler.name.str(),
-                    agent::pooler_files_hint);
+                    node::pooler_files_hint);
     if (!before.nodes.empty()) return {};
 
     for (const auto& database : before.databases) {
-        const auto now = std::ranges::find(after.databases, database.name, &agent::PoolerDatabase::name);
+        const auto now = std::ranges::find(after.databases, database.name, &node::PoolerDatabase::name);
         if (now == after.databases.end() || now->options == database.options) continue;
         return fail(
             ErrorCode::refused,
             fmt::format("the files of the nodes would change the options of the entry {} of pooler {}",
-                        database.name == agent::fallback_sample_database ? "*" : database.name, pooler.name.str()),
-            agent::pooler_files_hint);
+                        database.name == node::fallback_sample_database ? "*" : database.name, pooler.name.str()),
+            node::pooler_files_hint);
     }
     return {};
 }
 
 // Files that were written for another directory include another pgbouncer.ini, such as the one of the package.
-asio::awaitable<Result<void>> check_settings_are_kept(agent::PoolerConsole& console,
+asio::awaitable<Result<void>> check_settings_are_kept(node::PoolerConsole& console,
                                                       std::map<std::string, std::string> before) {
     const auto after = co_await console.settings();
     if (!after) co_return fail(after.error());
@@ -75,7 +75,7 @@ asio::awaitable<Result<void>> check_settings_are_kept(agent::PoolerConsole& cons
 
 // Loading the primary's file proves that the files are installed, and that the role is an administrator. After a
 // failure, the pooler has its former file again.
-asio::awaitable<Result<void>> take_over(agent::PoolerConsole& console, const config::Config& config, Address primary) {
+asio::awaitable<Result<void>> take_over(node::PoolerConsole& console, const config::Config& config, Address primary) {
     auto done = co_await console.show_fallback_entry();
     if (!done) co_return done;
     const auto before = co_await console.state();
@@ -90,7 +90,7 @@ asio::awaitable<Result<void>> take_over(agent::PoolerConsole& console, const con
 
     done = co_await check_settings_are_kept(console, *former_settings);
     if (done) done = check_entries_are_kept(*before, *after, console.pooler());
-    if (done) done = co_await agent::check_pooler(console, *after, config, agent::StrayEntries::all);
+    if (done) done = co_await node::check_pooler(console, *after, config, node::StrayEntries::all);
     if (!done) (void)co_await console.load((*former_settings)["conffile"]);
     co_return done;
 }
@@ -98,19 +98,19 @@ asio::awaitable<Result<void>> take_over(agent::PoolerConsole& console, const con
 }  // namespace
 
 std::vector<PoolerStatus> pooler_statuses(const config::Config& config) {
-    BlockingCluster cluster{config};
+    operation::BlockingCluster cluster{config};
     if (!config.poolers.empty()) cluster.probe();
     const auto primary = cluster.primary();
 
     std::vector<PoolerStatus> statuses;
     for (const auto& pooler : config.poolers) {
         auto& status = statuses.emplace_back(PoolerStatus{pooler});
-        agent::PoolerConsole console{cluster.executor(), config, pooler};
-        const auto usable = cluster.run(console.state()).and_then([&](const agent::PoolerState& state) {
+        node::PoolerConsole console{cluster.executor(), config, pooler};
+        const auto usable = cluster.run(console.state()).and_then([&](const node::PoolerState& state) {
             status.route = node_at(config, state.route);
             status.is_paused = state.paused_by_pgcm;
             status.pool_mode = cluster.run(console.setting("pool_mode")).value_or("");
-            return cluster.run(agent::check_pooler(console, state, config, agent::StrayEntries::all));
+            return cluster.run(node::check_pooler(console, state, config, node::StrayEntries::all));
         });
         if (!usable)
             status.problem = usable.error();
@@ -129,21 +129,21 @@ Result<MembersRequest> request_to_add(const config::Config& config, const config
                     "write \"host=... port=6432\"");
     // The second PAUSE would fail, and with it every planned change.
     for (const auto& other : config.poolers)
-        if (other.name != pooler.name && agent::pooler_address(other) == agent::pooler_address(pooler))
+        if (other.name != pooler.name && node::pooler_address(other) == node::pooler_address(pooler))
             return fail(ErrorCode::usage, "pooler " + other.name.str() + " has this address", "pgcm pooler list");
 
     auto with_pooler = config;
     with_pooler.poolers.push_back(pooler);
     if (const auto storable = config::members_of(with_pooler, {}); !storable) return fail(storable.error());
 
-    BlockingCluster cluster{config};
+    operation::BlockingCluster cluster{config};
     cluster.probe();
     const auto primary = cluster.primary();
     if (!primary) return fail(primary.error());
 
-    agent::PoolerConsole console{cluster.executor(), config, pooler};
-    auto done = cluster.run(agent::check_single_process(console, config));
-    if (done && !dry_run) done = cluster.run(take_over(console, config, agent::client_address(*config.find(*primary))));
+    node::PoolerConsole console{cluster.executor(), config, pooler};
+    auto done = cluster.run(node::check_single_process(console, config));
+    if (done && !dry_run) done = cluster.run(take_over(console, config, node::client_address(*config.find(*primary))));
     if (!done) return fail(done.error());
     return pooler_change("add pooler " + pooler.name.str(), pooler.name, pooler);
 }
@@ -154,13 +154,13 @@ asio::awaitable<std::optional<MissingPoolerFile>> find_missing_pooler_file(const
     const auto executor = co_await asio::this_coro::executor;
     std::optional<MissingPoolerFile> unverified;
     for (const auto& node : after.nodes) {
-        const auto address = agent::client_address(node);
+        const auto address = node::client_address(node);
         const auto* old = before.find(node.name);
-        if (!is_eligible(node) || (old != nullptr && is_eligible(*old) && agent::client_address(*old) == address))
+        if (!is_eligible(node) || (old != nullptr && is_eligible(*old) && node::client_address(*old) == address))
             continue;
 
         for (const auto& pooler : after.poolers) {
-            agent::PoolerConsole console{executor, after, pooler};
+            node::PoolerConsole console{executor, after, pooler};
             const auto state = co_await console.state();
             if (!state) unverified = MissingPoolerFile{pooler.name, node.name, false};
             if (state && std::ranges::count(state->nodes, address) == 0)

@@ -1,9 +1,11 @@
 // `pgcm rebuild` and `pgcm restart NODE`: ask the node's agent, and wait for it.
 #include <fmt/format.h>
 
-#include "commands/blocking_cluster.hpp"
-#include "commands/preconditions.hpp"
+#include "commands/restart.hpp"
 #include "model/request_expiry.hpp"
+#include "operation/blocking_cluster.hpp"
+#include "operation/preconditions.hpp"
+#include "operation/request.hpp"
 #include "output/units.hpp"
 #include "postgres/role_settings.hpp"
 
@@ -30,21 +32,23 @@ class RebuildCommand {
             return options_.restarts ? cluster_.run(restart_server(config(), cluster_.resolver(), node_, primary_))
                                      : ask_and_wait();
         };
-        return run_blocking_step(answer.report, options_.progress, name, what, work).map([&] { return answer; });
+        return operation::run_blocking_step(answer.report, options_.progress, name, what, work).map([&] {
+            return answer;
+        });
     }
 
   private:
     const config::Config& config() const { return cluster_.config(); }
 
     Result<void> check() {
-        const auto primary = require_primary(cluster_.view());
+        const auto primary = operation::require_primary(cluster_.view());
         if (!primary) return fail(primary.error());
         primary_ = (*primary)->node;
         if (primary_ == node_ && !options_.restarts)
             return fail(ErrorCode::refused, primary_.str() + " is the primary",
                         "make another node primary first: pgcm switchover");
 
-        auto ready = check_agent_can_act(cluster_.view(), node_);
+        auto ready = operation::check_agent_can_act(cluster_.view(), node_);
         if (!ready && !options_.restarts)
             ready.error().hint += "; without an agent, run `pgcm demote --method basebackup` on its host";
         return ready;
@@ -58,18 +62,20 @@ class RebuildCommand {
                            node_.str(), primary_.str());
     }
 
-    Result<void> write_request(std::string text) {
-        server::ServerConnection primary{cluster_.executor(), cluster_.resolver(),
-                                         config().reach(*config().find(primary_)), primary_.str(),
-                                         config().command_timeout};
-        return cluster_.run(server::keep_role_setting(primary, postgres::rebuild_setting, std::move(text)));
-    }
-
     // Its agent does the work, and withdraws the request when it has succeeded or failed.
     Result<void> ask_and_wait() {
         const auto started_before = standby_start_time();
-        const RebuildRequest request{node_, user_and_host(), std::chrono::floor<milliseconds>(cluster_.clock().wall())};
-        auto done = write_request(postgres::rebuild_text(request)).and_then([&] { return wait_for_agent(request); });
+        const RebuildRequest request{node_, operation::user_and_host(),
+                                     std::chrono::floor<milliseconds>(cluster_.clock().wall())};
+        server::ServerConnection primary{cluster_.executor(), cluster_.resolver(),
+                                         config().reach(*config().find(primary_)), primary_.str(),
+                                         config().command_timeout};
+        operation::AgentRequest stored{primary, postgres::rebuild_setting};
+        auto done = cluster_.run(stored.submit(postgres::rebuild_text(request)));
+
+        auto able_at = cluster_.clock().now();
+        const auto poll = [&] { return poll_agent(stored, request, able_at); };
+        if (done) done = cluster_.run(stored.await(rebuild_poll_interval, poll));
         if (!done) return done;
 
         const auto started = standby_start_time();
@@ -79,25 +85,24 @@ class RebuildCommand {
     }
 
     // The agent watches the progress of the clone itself.
-    Result<void> wait_for_agent(const RebuildRequest& request) {
-        const auto& clock = cluster_.clock();
-        for (auto able_at = clock.now();; cluster_.sleep(rebuild_poll_interval)) {
-            const auto& view = cluster_.probe();
-            const auto stored = cluster_.query(primary_, postgres::read_setting(postgres::rebuild_setting));
-            if (!stored) return fail(stored.error());
-            if (postgres::parse_rebuild(stored->single().value_or("")) != request) return {};
+    asio::awaitable<Result<operation::AgentRequest::State>> poll_agent(operation::AgentRequest& stored,
+                                                                       const RebuildRequest& request,
+                                                                       BootTime& able_at) {
+        using enum operation::AgentRequest::State;
+        co_await cluster_.refresh();
+        const auto text = co_await stored.read();
+        if (text && postgres::parse_rebuild(*text) != request) co_return taken;
 
-            const auto ready = check_agent_can_act(view, node_);
-            if (ready && stands(request, view)) able_at = clock.now();
-            if (clock.now() < able_at + config().command_timeout) continue;
+        const auto now = cluster_.clock().now();
+        const auto ready = text ? operation::check_agent_can_act(cluster_.view(), node_) : fail(text.error());
+        if (ready && stands(request, cluster_.view())) able_at = now;
+        if (now < able_at + config().command_timeout) co_return pending;
 
-            (void)write_request("");
-            const auto cause =
-                ready ? "its agent has not begun within " + output::duration(request_lifetime) : ready.error().what;
-            return fail(ErrorCode::timeout,
-                        fmt::format("could not rebuild {}: {}; the request was withdrawn", node_.str(), cause),
-                        "pgcm status; on that node's host: pgcm history");
-        }
+        const auto cause =
+            ready ? "its agent has not begun within " + output::duration(request_lifetime) : ready.error().what;
+        co_return fail(ErrorCode::timeout,
+                       fmt::format("could not rebuild {}: {}; the request was withdrawn", node_.str(), cause),
+                       "pgcm status; on that node's host: pgcm history");
     }
 
     // Empty unless the node's server is streaming.
@@ -111,7 +116,7 @@ class RebuildCommand {
         return "";
     }
 
-    BlockingCluster cluster_;
+    operation::BlockingCluster cluster_;
     const RebuildOptions& options_;
     NodeName node_, primary_;
 };

@@ -4,21 +4,22 @@
 
 #include <list>
 
-#include "agent/admin/superuser.hpp"
-#include "agent/admission.hpp"
-#include "agent/hooks.hpp"
-#include "agent/journal_writer.hpp"
-#include "agent/local_node.hpp"
-#include "agent/recovery.hpp"
-#include "agent/state_store.hpp"
 #include "commands/admin_client.hpp"
-#include "commands/agent_suspension.hpp"
 #include "commands/cluster_wait.hpp"
+#include "commands/commands.hpp"
 #include "commands/recovery_plan.hpp"
-#include "commands/shared.hpp"
 #include "config/load.hpp"
 #include "failover/sync_names.hpp"
 #include "monitor/observer.hpp"
+#include "node/admin/superuser.hpp"
+#include "node/admission.hpp"
+#include "node/hooks.hpp"
+#include "node/journal_writer.hpp"
+#include "node/local_node.hpp"
+#include "node/recovery.hpp"
+#include "node/state_store.hpp"
+#include "operation/agent_hold.hpp"
+#include "os/blocking.hpp"
 #include "os/lock.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
@@ -32,9 +33,9 @@ std::string admit_lost_host_sql(const config::Config& config, const NodeName& lo
     using postgres::Session;
     std::string addresses =
         "SELECT address FROM pgcm.client_addresses WHERE node = " + Session::quote_literal(lost.str());
-    for (const auto& [node, host] : agent::member_hosts(config)) {
+    for (const auto& [node, host] : node::member_hosts(config)) {
         if (node != lost.str()) continue;
-        for (const auto& address : agent::ip_addresses_of(host))
+        for (const auto& address : node::ip_addresses_of(host))
             addresses += " UNION SELECT " + Session::quote_literal(address);
     }
     return fmt::format(
@@ -59,7 +60,7 @@ class RecoverCommand {
 
             const auto done = co_await take_over();
             operation_lock_.reset();
-            suspension_.reset();
+            hold_.reset();
             if (!done) co_return fail(done.error());
         } else if (plan.error().obstacle == failover::RecoveryObstacle::already_recovered) {
             next_.config = config_;
@@ -90,10 +91,10 @@ class RecoverCommand {
     }
 
     Task step(const char* name, const char* what, Task (RecoverCommand::*work)()) {
-        return run_step(report_, request_.progress, name, what, [this, work] { return (this->*work)(); });
+        return operation::run_step(report_, request_.progress, name, what, [this, work] { return (this->*work)(); });
     }
 
-    State agent_state() const { return agent::load_state(config_.state_dir, boot_id()).state; }
+    State agent_state() const { return node::load_state(config_.state_dir, boot_id()).state; }
 
     server::ServerConnection connection_to(const NodeName& node, const std::string& database = {}) {
         auto conninfo = config_.reach(*config_.find(node));
@@ -115,7 +116,8 @@ class RecoverCommand {
             auto plan = co_await probe();
             if (plan || !is_transient(plan.error().obstacle) || clock_.now() >= deadline) co_return plan;
             const auto cause = recovery_error(plan.error(), view_).what;
-            if (request_.progress) request_.progress(step_of("check", "wait and retry", StepState::running, cause));
+            if (request_.progress)
+                request_.progress(operation::step_of("check", "wait and retry", StepState::running, cause));
             co_await server::pause_for(1s);
 
             // The agent may have stored a newer membership.
@@ -145,8 +147,8 @@ class RecoverCommand {
 
     // With the old membership the agent would fence the promoted server.
     Task suspend_agent() {
-        suspension_.emplace(config_.state_dir);
-        auto suspended = co_await suspension_->begin("recover", config_.command_timeout);
+        hold_.emplace(config_.state_dir, node::HoldReason::promotion);
+        auto suspended = co_await hold_->begin("recover", config_.command_timeout);
         if (!suspended) co_return suspended;
 
         auto lock = FileLock::take(config_.state_dir + "/operation.lock", "recover");
@@ -158,17 +160,17 @@ class RecoverCommand {
     OperationEvent record(std::string action, EventState state, std::string text) const {
         OperationEvent event{clock_.wall(), *config_.local,  std::move(action), {}, state,
                              0ms,           std::move(text), user_name()};
-        (void)agent::append_to_journal(config_.state_dir, output::write_event(event));
+        (void)node::append_to_journal(config_.state_dir, output::write_event(event));
         return event;
     }
 
     Task promote() {
         if (view_.local_node()->role == Role::primary) co_return Result<void>{};
-        agent::Hooks hooks(io_.get_executor(), config_, clock_,
-                           [this](agent::Level level, const std::string& text, const Facts&) {
-                               if (level == agent::Level::error && request_.progress)
-                                   request_.progress(step_of("hook", "a hook failed", StepState::skipped, text));
-                           });
+        node::Hooks hooks(
+            io_.get_executor(), config_, clock_, [this](node::Level level, const std::string& text, const Facts&) {
+                if (level == node::Level::error && request_.progress)
+                    request_.progress(operation::step_of("hook", "a hook failed", StepState::skipped, text));
+            });
         if (!hooks.permits(clock_.now())) {
             const auto veto = co_await hooks.ask();
             if (veto)
@@ -178,7 +180,7 @@ class RecoverCommand {
 
         const auto action = "promote " + config_.local->str();
         hooks.tell(record("promote", EventState::begins, action));
-        agent::LocalNode node(next_.config, clock_, false, {});
+        node::LocalNode node(next_.config, clock_, false, {});
         auto site = node.site(resolver_);
         server::PromoteRequest promotion{node.peer_slots(true)};
         const auto done = co_await server::promote(site, std::move(promotion));
@@ -210,7 +212,7 @@ class RecoverCommand {
             co_return co_await database.order("store the addresses of the lost hosts on", std::move(sql));
 
         postgres::Resolver resolver;
-        agent::LocalSuperuser superuser{co_await asio::this_coro::executor, config_, resolver};
+        node::LocalSuperuser superuser{co_await asio::this_coro::executor, config_, resolver};
         const auto stored = co_await superuser.query(std::move(sql));
         if (!stored) co_return failed_to("store the addresses of the lost hosts", stored.error());
         co_return Result<void>{};
@@ -230,7 +232,7 @@ class RecoverCommand {
 
     // One transaction: a lost host that saw the new term without the new membership would continue above that term.
     std::string membership_sql(const server::ServerFacts& facts) const {
-        PromotionMark mark{agent::promotion_id(), facts.timeline.value_or(Timeline{}), next_.members.edition.term};
+        PromotionMark mark{node::promotion_id(), facts.timeline.value_or(Timeline{}), next_.members.edition.term};
         // A second identifier for one timeline would make the standbys look diverged.
         if (const auto& last = view_.local_node()->mark; last && last->timeline == mark.timeline) mark.id = last->id;
 
@@ -258,7 +260,7 @@ class RecoverCommand {
         if (!done) co_return done;
 
         record("recover", EventState::done, recovery_text(next_.summary));
-        done = agent::store_recovery(config_, next_.members, agent_state());
+        done = node::store_recovery(config_, next_.members, agent_state());
         if (done && agent_sets_names) done = co_await wait_only_for_survivors(local);
         co_return done;
     }
@@ -289,17 +291,16 @@ class RecoverCommand {
     View view_;
     RecoveredCluster next_;
     std::list<server::ServerConnection> locked_survivors_;
-    std::optional<AgentSuspension> suspension_;
+    std::optional<operation::AgentHold> hold_;
     std::optional<FileLock> operation_lock_;
 };
 
 }  // namespace
 
 Result<Recovery> recover(const config::Config& config, const RecoverRequest& request) {
-    return run_blocking<Recovery>([&](asio::io_context& io) -> asio::awaitable<Result<Recovery>> {
-        RecoverCommand command(io, config, request);
-        co_return co_await command.run();
-    });
+    asio::io_context io{1};
+    RecoverCommand command(io, config, request);
+    return block_on(io, command.run());
 }
 
 }  // namespace pgcm::commands

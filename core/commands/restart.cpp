@@ -7,9 +7,10 @@
 #include <boost/asio/this_coro.hpp>
 
 #include "commands/cluster_wait.hpp"
-#include "commands/preconditions.hpp"
 #include "model/request_expiry.hpp"
 #include "monitor/observer.hpp"
+#include "operation/preconditions.hpp"
+#include "operation/request.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
 
@@ -42,14 +43,13 @@ asio::awaitable<Result<void>> wait_for_votes(const config::Config& config, NodeN
 }
 
 // The primary stores one request at a time.
-asio::awaitable<Result<void>> wait_for_other_request(server::ServerConnection& primary, const View& view,
+asio::awaitable<Result<void>> wait_for_other_request(operation::AgentRequest& stored, const View& view,
                                                      milliseconds timeout) {
     const SystemClock clock;
     for (const auto deadline = clock.now() + timeout; clock.now() < deadline;) {
-        std::string sql = postgres::read_setting(postgres::rebuild_setting);
-        const auto request = co_await primary.get("read the pending request on", std::move(sql));
+        const auto request = co_await stored.read();
         if (!request) co_return fail(request.error());
-        const auto other = postgres::parse_rebuild(request->single().value_or(""));
+        const auto other = postgres::parse_rebuild(*request);
         if (!other || !stands(*other, view)) co_return Result<void>{};
         co_await server::pause_for(restart_poll_interval);
     }
@@ -57,14 +57,18 @@ asio::awaitable<Result<void>> wait_for_other_request(server::ServerConnection& p
 }
 
 // An agent declines if its server would not start again, and the primary's also if the poolers cannot be paused.
-asio::awaitable<Result<void>> check_not_declined(server::ServerConnection& primary) {
-    std::string sql = postgres::read_setting(postgres::rebuild_setting);
-    const auto answer = co_await primary.ask(std::move(sql));
-    const auto declined = postgres::parse_declined(answer ? answer->single().value_or("") : "");
-    if (!declined) co_return Result<void>{};
+asio::awaitable<Result<operation::AgentRequest::State>> poll_restart(operation::AgentRequest& stored,
+                                                                     server::ServerConnection& target,
+                                                                     std::string started_before) {
+    using enum operation::AgentRequest::State;
+    const auto facts = co_await server::facts_of(target);
+    target.session().close();
+    if (!facts) co_return pending;
+    if (facts->started != started_before) co_return taken;
 
-    (void)co_await server::keep_role_setting(primary, postgres::rebuild_setting, "");
-    co_return fail(*declined);
+    const auto answer = co_await stored.read();
+    if (auto declined = postgres::parse_declined(answer.value_or(""))) co_return fail(std::move(*declined));
+    co_return pending;
 }
 
 std::ptrdiff_t streaming_standbys(const View& view) {
@@ -76,9 +80,9 @@ std::ptrdiff_t streaming_standbys(const View& view) {
 }  // namespace
 
 Result<NodeName> primary_for_restart(const View& view, const NodeName& node) {
-    const auto primary = require_primary(view);
+    const auto primary = operation::require_primary(view);
     if (!primary) return fail(primary.error());
-    auto ready = check_agent_can_act(view, node);
+    auto ready = operation::check_agent_can_act(view, node);
     if (!ready) ready.error().what.insert(0, "cannot restart " + node.str() + ": ");
     return ready.map([&] { return (*primary)->node; });
 }
@@ -102,38 +106,37 @@ asio::awaitable<Result<void>> restart_server(const config::Config& config, postg
 
     server::ServerConnection requests{executor, resolver, config.reach(*config.find(primary)), primary.str(),
                                       config.command_timeout};
-    auto ready = co_await wait_for_other_request(requests, cluster_before, config.command_timeout);
+    operation::AgentRequest stored{requests, postgres::rebuild_setting};
+    auto ready = co_await wait_for_other_request(stored, cluster_before, config.command_timeout);
     // The agent of a standby checks the votes itself.
     if (ready && node == primary) ready = co_await wait_for_votes(config, primary);
     if (!ready) co_return ready;
 
-    const RebuildRequest request{node, user_and_host(), std::chrono::floor<milliseconds>(clock.wall()), true};
+    const RebuildRequest request{node, operation::user_and_host(), std::chrono::floor<milliseconds>(clock.wall()),
+                                 true};
     std::string text = postgres::rebuild_text(request);
-    auto stored = co_await server::keep_role_setting(requests, postgres::rebuild_setting, std::move(text));
-    if (!stored) co_return stored;
-    requests.session().close();
+    ready = co_await stored.submit(std::move(text));
+    if (!ready) co_return ready;
 
     const auto hint = "on " + node.str() + ": journalctl -u pgcm-watch";
     const auto deadline = clock.now() + config.command_timeout + config.policy.primary_start_timeout;
-    while (clock.now() < deadline) {
-        co_await server::pause_for(restart_poll_interval);
-        const auto now = co_await server::facts_of(target);
-        if (now && now->started != before->started) {
-            co_await wait_for_alerts_to_clear(config, cluster_before);
-            const auto reverted = co_await server::settings_taken_back(target, *pending);
-            if (!reverted) co_return fail(reverted.error());
-            if (reverted->empty()) co_return Result<void>{};
-            co_return fail(fmt::format("{} did not start with the new value of {}, and runs with the previous one",
-                                       node.str(), *reverted),
-                           hint);
-        }
-        if (now) ready = co_await check_not_declined(requests);
-        if (!ready) co_return ready;
-        target.session().close();
-        requests.session().close();
-    }
-    (void)co_await server::keep_role_setting(requests, postgres::rebuild_setting, "");
-    co_return fail(ErrorCode::timeout, "the restart of " + node.str() + " timed out", hint);
+    const operation::AgentRequest::Poll poll = [&]() -> asio::awaitable<Result<operation::AgentRequest::State>> {
+        if (clock.now() >= deadline)
+            co_return fail(ErrorCode::timeout, "the restart of " + node.str() + " timed out", hint);
+        auto state = co_await poll_restart(stored, target, before->started);
+        requests.session().close();  // the restart would end it
+        co_return state;
+    };
+    ready = co_await stored.await(restart_poll_interval, poll);
+    if (!ready) co_return ready;
+
+    co_await wait_for_alerts_to_clear(config, cluster_before);
+    const auto reverted = co_await server::settings_taken_back(target, *pending);
+    if (!reverted) co_return fail(reverted.error());
+    if (reverted->empty()) co_return Result<void>{};
+    co_return fail(
+        fmt::format("{} did not start with the new value of {}, and runs with the previous one", node.str(), *reverted),
+        hint);
 }
 
 asio::awaitable<Result<void>> wait_for_replication(const config::Config& config, const View& before) {

@@ -1,8 +1,12 @@
 #pragma once
 // The checks around restart_server() in a rolling restart.
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
 
 namespace pgcm::commands {
+
+// Asks the node's agent to restart the server, and waits until that accepts sessions again.
+asio::awaitable<Result<void>> restart_server(const config::Config& config, postgres::Resolver& resolver, NodeName node,
+                                             NodeName primary);
 
 // The primary, which stores the request. Error: refused, if no agent would restart the node now.
 Result<NodeName> primary_for_restart(const View& view, const NodeName& node);

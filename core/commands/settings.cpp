@@ -6,15 +6,16 @@
 #include <csignal>
 #include <cstdlib>
 
-#include "agent/admin/key.hpp"
 #include "commands/cluster_wait.hpp"
 #include "commands/deferred_settings.hpp"
 #include "commands/node_settings.hpp"
 #include "commands/planned/follow.hpp"
 #include "commands/planned/plans.hpp"
-#include "commands/preconditions.hpp"
 #include "commands/restart.hpp"
 #include "monitor/observer.hpp"
+#include "node/admin/key.hpp"
+#include "operation/preconditions.hpp"
+#include "os/blocking.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -83,11 +84,11 @@ class SettingsCommand {
         if (serving.size() == 1) result_.nodes.push_back(serving.front()->node);
         for (const auto* node : view.servers())
             if (accepts_as(Role::standby, *node)) result_.nodes.push_back(node->node);
-        if (const auto error = failed_login(view); error && result_.nodes.empty()) return fail(*error);
+        if (const auto error = operation::failed_login(view); error && result_.nodes.empty()) return fail(*error);
         if (changes.empty()) return {};
 
-        if (serving.size() > 1) return many_primaries();
-        if (serving.empty()) return no_primary(view);
+        if (serving.size() > 1) return operation::many_primaries();
+        if (serving.empty()) return operation::no_primary(view);
         for (const auto* node : view.servers()) {
             if (std::ranges::count(result_.nodes, node->node) > 0) continue;
             if (const auto possible = check_deferral(changes); !possible)
@@ -103,16 +104,16 @@ class SettingsCommand {
     // In a cluster that is not fully upgraded, this command restarts each server in place.
     Result<void> choose_restart_method() {
         if (!request_.restarts) return {};
-        BlockingCluster cluster{config_};
+        operation::BlockingCluster cluster{config_};
         cluster.probe();
-        rolls_ = check_operations_supported(cluster).has_value();
+        rolls_ = operation::check_operations_supported(cluster).has_value();
         if (!rolls_) return {};
-        return plan_rolling_restart(cluster, false).map([](const PlannedOperation&) {});
+        return plan_rolling_restart(cluster, false).map([](const operation::PlannedOperation&) {});
     }
 
     Result<void> check_deferral(const std::vector<Parameter>& changes) const {
         if (request_.restarts) return fail("--restart needs all nodes");
-        if (const auto key = agent::read_admin_key(config_.state_dir); !key) return fail(key.error());
+        if (const auto key = node::read_admin_key(config_.state_dir); !key) return fail(key.error());
         return check_deferrable(changes);
     }
 
@@ -125,7 +126,7 @@ class SettingsCommand {
 
         const auto& primary = result_.nodes.front();
         bool defers = !unavailable_.empty();
-        if (!defers && agent::read_admin_key(config_.state_dir)) {
+        if (!defers && node::read_admin_key(config_.state_dir)) {
             server::ServerConnection tables(io_.get_executor(), observer_.resolver(), schema_conninfo(config_, primary),
                                             primary.str(), config_.command_timeout);
             defers = co_await were_deferred(tables, changes);
@@ -146,9 +147,10 @@ class SettingsCommand {
     void warn_of_data_loss(const std::vector<Parameter>& changes) {
         for (const auto& change : changes)
             if (weakens_durability(change))
-                report(step_of("durability", "keep acknowledged commits safe", StepState::skipped,
-                               fmt::format("with {} = {}, a failover or a crash can lose acknowledged commits",
-                                           change.name, change.value)));
+                report(
+                    operation::step_of("durability", "keep acknowledged commits safe", StepState::skipped,
+                                       fmt::format("with {} = {}, a failover or a crash can lose acknowledged commits",
+                                                   change.name, change.value)));
     }
 
     // A reload accepts some values with which the next start fails. Changes nothing.
@@ -156,7 +158,7 @@ class SettingsCommand {
         if (!at(result_.nodes.front()).affects_start()) co_return Result<void>{};
 
         const auto view = observer_.view();
-        const auto key = agent::read_admin_key(config_.state_dir);
+        const auto key = node::read_admin_key(config_.state_dir);
         const auto can_ask = [&](const NodeName& node) {
             return key && has_session(*view.find(node), agent_session(node));
         };
@@ -174,8 +176,8 @@ class SettingsCommand {
                     "correct the value, or install the missing file on every node");
 
             const auto tested = request_.dry_run ? StepState::planned : StepState::done;
-            report(step_of("test_start", "test that the server of " + node.str() + " would start",
-                           error ? tested : StepState::skipped, error ? "" : error.error().what));
+            report(operation::step_of("test_start", "test that the server of " + node.str() + " would start",
+                                      error ? tested : StepState::skipped, error ? "" : error.error().what));
         }
         co_return Result<void>{};
     }
@@ -317,7 +319,8 @@ class SettingsCommand {
                 return has_session(*server, agent_session(former));
             };
             const bool is_back = view.find(former)->reach == Reach::accepting;
-            is_replaced = !is_back && std::ranges::none_of(view.servers(), has_agent) && require_primary(view);
+            is_replaced =
+                !is_back && std::ranges::none_of(view.servers(), has_agent) && operation::require_primary(view);
             return is_back || is_replaced;
         };
         (void)co_await probe_until(config_, failover_timeout, is_decided);
@@ -386,15 +389,17 @@ class SettingsCommand {
     Result<void> restart_pending(bool cancels_on_signal) {
         auto& steps = result_.report.steps;
         if (request_.dry_run) {
-            steps.push_back(step_of("restart", "restart the other servers in turn, if needed", StepState::planned, ""));
+            steps.push_back(
+                operation::step_of("restart", "restart the other servers in turn, if needed", StepState::planned, ""));
             if (request_.progress) request_.progress(steps.back());
             return {};
         }
 
-        BlockingCluster cluster{config_};
-        const auto done = plan_rolling_restart(cluster, true).and_then([&](const PlannedOperation& operation) {
-            return run_operation(cluster, operation, {request_.progress, 0ms, cancels_on_signal});
-        });
+        operation::BlockingCluster cluster{config_};
+        const auto done =
+            plan_rolling_restart(cluster, true).and_then([&](const operation::PlannedOperation& operation) {
+                return run_operation(cluster, operation, {request_.progress, 0ms, cancels_on_signal});
+            });
         if (!done) return fail(done.error());
         std::ranges::copy(done->report().steps, std::back_inserter(steps));
         if (!done->steps.empty())
@@ -456,7 +461,8 @@ class SettingsCommand {
 
     template <class Work>
     asio::awaitable<Result<void>> step(std::string name, std::string what, Work work) {
-        return run_step(result_.report, request_.progress, std::move(name), std::move(what), std::move(work));
+        return operation::run_step(result_.report, request_.progress, std::move(name), std::move(what),
+                                   std::move(work));
     }
 
     const config::Config& config_;
@@ -477,10 +483,9 @@ class SettingsCommand {
 }  // namespace
 
 Result<Settings> settings(config::Config config, const SettingsRequest& request) {
-    return run_blocking<Settings>([&](asio::io_context& io) -> asio::awaitable<Result<Settings>> {
-        SettingsCommand command(config, request, io);  // its sessions end before the loop does
-        co_return co_await command.run();
-    });
+    asio::io_context io{1};
+    SettingsCommand command(config, request, io);
+    return block_on(io, command.run());
 }
 
 }  // namespace pgcm::commands

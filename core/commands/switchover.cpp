@@ -3,15 +3,17 @@
 #include <boost/asio/experimental/awaitable_operators.hpp>
 #include <list>
 
-#include "agent/local_node.hpp"
-#include "agent/state_store.hpp"
 #include "commands/cluster_wait.hpp"
-#include "commands/preconditions.hpp"
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
 #include "failover/alerts.hpp"
 #include "failover/manual_checks.hpp"
 #include "model/sync_set.hpp"
 #include "monitor/observer.hpp"
+#include "node/local_node.hpp"
+#include "node/state_store.hpp"
+#include "operation/preconditions.hpp"
+#include "operation/request.hpp"
+#include "os/blocking.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
 #include "output/words.hpp"
@@ -38,13 +40,12 @@ class SwitchoverCommand {
         answer_.view = observer_.view();
         answer_.report = {"switchover", options_.dry_run, {}};
         if (auto chosen = choose(); !chosen) co_return fail(chosen.error());
-        if (auto usable = co_await agent::check_poolers(config_); !usable) co_return fail(usable.error());
+        if (auto usable = co_await node::check_poolers(config_); !usable) co_return fail(usable.error());
         note_manual_work();
         if (options_.agree && !options_.dry_run)
             if (auto agreed = options_.agree(plan()); !agreed) co_return fail(agreed.error());
-        phase_began_ = clock_.now();
         if (options_.dry_run) {
-            for (const auto& [name, what] : phases()) tell(StepState::planned, name, what, "");
+            for (; phase_ < phases().size(); ++phase_) begin_phase();
             co_return answer_;
         }
         auto done = co_await carry_out();
@@ -75,7 +76,7 @@ class SwitchoverCommand {
     void note_manual_work() {
         const auto leave = [&](const Alert& alert) {
             const auto what = "transfer replication slots to " + to_.str();
-            answer_.report.steps.push_back(step_of("slots", what, StepState::skipped, output::words(alert)));
+            answer_.report.steps.push_back(operation::step_of("slots", what, StepState::skipped, output::words(alert)));
         };
         if (const auto alert = failover::assess_logical_slots(answer_.view, to_)) leave(*alert);
         const auto is_on_target = [&](const Alert& alert) {
@@ -86,8 +87,8 @@ class SwitchoverCommand {
         for (const auto& alert : failover::assess(answer_.view, config_.policy)) {
             if (alert.code == AlertCode::slot_retains_wal && !is_on_target(alert)) leave(alert);
             if (alert.code == AlertCode::hba_differs && alert.node == to_)
-                answer_.report.steps.push_back(
-                    step_of("pg_hba", "copy pg_hba.conf to " + to_.str(), StepState::skipped, output::words(alert)));
+                answer_.report.steps.push_back(operation::step_of("pg_hba", "copy pg_hba.conf to " + to_.str(),
+                                                                  StepState::skipped, output::words(alert)));
         }
     }
 
@@ -99,8 +100,9 @@ class SwitchoverCommand {
         std::stable_partition(reasons.begin(), reasons.end(),
                               [this](const Reason& reason) { return concerns_cluster(reason); });
         const Reasons others{reasons.begin() + 1, reasons.end()};
-        return fail(ErrorCode::refused, what + ": " + told(reasons.front()),
-                    "resolve this first; see `pgcm status`" + (others.empty() ? "" : ". Also: " + told(others)));
+        return fail(
+            ErrorCode::refused, what + ": " + operation::told(reasons.front()),
+            "resolve this first; see `pgcm status`" + (others.empty() ? "" : ". Also: " + operation::told(others)));
     }
 
     // What concerns the cluster, and the first obstacle of each standby. One that accepts connections is nearer to
@@ -126,41 +128,36 @@ class SwitchoverCommand {
 
     Result<void> choose() {
         const auto& view = answer_.view;
-        const auto primary = require_primary(view, "`pgcm elect` shows which standby can be promoted");
+        const auto primary = operation::require_primary(view, "`pgcm elect` shows which standby can be promoted");
         if (!primary) return fail(primary.error());
         from_ = (*primary)->node;
-        const auto state = config_.local ? agent::load_state(config_.state_dir, boot_id()).state : State{};
+        const auto state = config_.local ? node::load_state(config_.state_dir, boot_id()).state : State{};
         auto to = options_.to ? options_.to : failover::switchover_target(view, state, config_.policy);
         if (!to) return no_target(state);
         to_ = *to;
         answer_.action = "switchover to " + to_.str();
         const auto against = failover::against_switchover(view, state, config_.policy, to_);
         if (to_ == from_)
-            return fail(ErrorCode::refused, answer_.action + ": " + told(against), "name a standby with --to NODE");
+            return fail(ErrorCode::refused, answer_.action + ": " + operation::told(against),
+                        "name a standby with --to NODE");
         if (!against.empty()) return refusal(answer_.action, against);
         const auto now = std::chrono::floor<milliseconds>(clock_.wall());
-        request_ = {agent::promotion_id(), from_, to_, *(*primary)->timeline, user_and_host(), now,
-                    now + options_.lasts,  {}};
-        return check_no_switchover(view);
+        request_ = {node::promotion_id(), from_, to_, *(*primary)->timeline, operation::user_and_host(), now,
+                    now + options_.lasts, {}};
+        return operation::check_no_switchover(view);
     }
 
-    void tell(StepState state, const std::string& name, const std::string& what, std::string detail) {
-        auto step = step_of(name, what, state, std::move(detail), to_ms(clock_.now() - phase_began_));
-        if (options_.progress) options_.progress(step);
-        if (state != StepState::running) answer_.report.steps.push_back(std::move(step));
+    // Returns false in a dry run.
+    bool begin_phase() {
+        const auto phase = phases().at(phase_);
         phase_began_ = clock_.now();
+        return step_.emplace(answer_.report, options_.progress, phase.name, phase.what).begin();
     }
-    // The phase is over, and the next one begins.
     void next(std::string detail) {
-        const auto all = phases();
-        tell(StepState::done, all[phase_].name, all[phase_].what, std::move(detail));
-        if (++phase_ < all.size()) tell(StepState::running, all[phase_].name, all[phase_].what, "");
+        (void)step_->end({}, std::move(detail));
+        if (++phase_ < phases().size()) begin_phase();
     }
-    Error ended(Error error) {
-        const auto all = phases();
-        tell(StepState::failed, all[phase_].name, all[phase_].what, error.what);
-        return error;
-    }
+    Error ended(Error error) { return step_->end(fail(std::move(error))).error(); }
 
     server::ServerConnection peer(const NodeName& node, milliseconds timeout) {
         return {io_.get_executor(), observer_.resolver(), config_.reach(*config_.find(node)), node.str(), timeout};
@@ -197,7 +194,7 @@ class SwitchoverCommand {
         if (!alone) co_return fail(alone.error());
         if (alone->single() != "t")
             co_return fail(ErrorCode::busy, "another switchover is under way", "retry when it has finished");
-        phase_began_ = clock_.now();
+        begin_phase();
         const auto prepared = co_await server::prepare_switchover(writer, target, to_, options_.lasts);
         if (!prepared) co_return fail(ended(prepared.error()));
         co_await wait_for_other_standbys();
@@ -205,12 +202,13 @@ class SwitchoverCommand {
         request_.at = std::chrono::floor<milliseconds>(clock_.wall());
         request_.until = request_.at + options_.lasts;
         std::string text = postgres::switchover_text(request_);
-        if (auto kept = co_await server::keep_role_setting(writer, postgres::switchover_setting, std::move(text));
-            !kept)
-            co_return fail(kept.error());
+        operation::AgentRequest stored{writer, postgres::switchover_setting};
+        if (auto submitted = co_await stored.submit(std::move(text)); !submitted)
+            co_return fail(ended(submitted.error()));
         const auto until = clock_.now() + options_.lasts;
         next(*prepared);
-        if (auto gone = co_await wait_for_stop(old, writer, until); !gone) co_return fail(ended(gone.error()));
+        const operation::AgentRequest::Poll poll = [&] { return poll_stop(old, until); };
+        if (auto gone = co_await stored.await(look_interval, poll); !gone) co_return fail(ended(gone.error()));
         writer.session().close();
         next("");
         if (auto led = co_await wait_for_primary(old, fresh, until + options_.lasts); !led)
@@ -259,24 +257,16 @@ class SwitchoverCommand {
                      from_.str() + " is still the primary; on its host: journalctl -u pgcm-watch"};
     }
 
-    asio::awaitable<Result<void>> wait_for_stop(server::ServerConnection& old, server::ServerConnection& writer,
-                                                BootTime until) {
-        for (;;) {
-            const auto answer = co_await answer_of(old);
-            if (!answer) co_return Result<void>{};
-            if (auto no = declined(*answer)) {
-                (void)co_await server::keep_role_setting(writer, postgres::switchover_setting, "");
-                co_return fail(std::move(*no));
-            }
-            if (clock_.now() >= until) {
-                (void)co_await server::keep_role_setting(writer, postgres::switchover_setting, "");
-                co_return fail(ErrorCode::timeout,
-                               fmt::format("{} did not begin within {}; the request was cancelled", from_.str(),
-                                           output::duration(options_.lasts)),
-                               "on its host: journalctl -u pgcm-watch");
-            }
-            co_await server::pause_for(look_interval);
-        }
+    asio::awaitable<Result<operation::AgentRequest::State>> poll_stop(server::ServerConnection& old, BootTime until) {
+        using enum operation::AgentRequest::State;
+        const auto answer = co_await answer_of(old);
+        if (!answer) co_return taken;
+        if (auto no = declined(*answer)) co_return fail(std::move(*no));
+        if (clock_.now() < until) co_return pending;
+        co_return fail(ErrorCode::timeout,
+                       fmt::format("{} did not begin within {}; the request was cancelled", from_.str(),
+                                   output::duration(options_.lasts)),
+                       "on its host: journalctl -u pgcm-watch");
     }
 
     asio::awaitable<Result<void>> wait_for_primary(server::ServerConnection& old, server::ServerConnection& fresh,
@@ -293,7 +283,8 @@ class SwitchoverCommand {
                 // It says why as soon as its agent has looked around.
                 if (back &&
                     (declined(*back) || clock_.now() - *back_since > 2 * config_.policy.scan_period + patience_)) {
-                    (void)co_await server::keep_role_setting(old, postgres::switchover_setting, "");
+                    operation::AgentRequest stored{old, postgres::switchover_setting};
+                    co_await stored.withdraw();
                     co_return came_back(*back);
                 }
             }
@@ -376,6 +367,7 @@ class SwitchoverCommand {
     NodeName from_, to_;
     SwitchoverRequest request_;
     std::size_t phase_ = 0;
+    std::optional<operation::StepRunner> step_;  // of that phase
     milliseconds patience_ = shortest_patience;
     BootTime phase_began_{}, looked_at_{};
     BootTime last_write_{};  // when the old primary was last known to accept writes
@@ -384,10 +376,9 @@ class SwitchoverCommand {
 }  // namespace
 
 Result<CommandResult> switch_over(config::Config config, const SwitchoverOptions& options) {
-    return run_blocking([&](asio::io_context& io) -> asio::awaitable<Result<CommandResult>> {
-        SwitchoverCommand command(io, config, options);  // its sessions end before the loop does
-        co_return co_await command.run();
-    });
+    asio::io_context io{1};
+    SwitchoverCommand command(io, config, options);
+    return block_on(io, command.run());
 }
 
 }  // namespace pgcm::commands

@@ -1,34 +1,35 @@
 #include "commands/timeline.hpp"
 
-#include "agent/journal_timeline.hpp"
 #include "commands/admin_client.hpp"
-#include "commands/blocking_cluster.hpp"
+#include "node/journal_timeline.hpp"
+#include "operation/blocking_cluster.hpp"
 
 namespace pgcm::commands {
 namespace {
 
-asio::awaitable<Result<agent::Fields>> request_timeline(BlockingCluster& cluster, const Observation& node,
-                                                        std::optional<WallTime> since) {
+asio::awaitable<Result<node::Fields>> request_timeline(operation::BlockingCluster& cluster, const Observation& node,
+                                                       std::optional<WallTime> since) {
     if (node.reach != Reach::accepting) co_return fail("its server does not accept connections");
     if (!has_session(node, agent_session(node.node))) co_return fail("its agent is not running");
     if (cluster.config().policy.members == Edition{}) co_return fail("the cluster was not set up by `pgcm init`");
 
     AdminClient client{cluster.executor(), cluster.resolver(), cluster.config(), node.node};
     if (auto ready = co_await client.authenticate(); !ready) co_return fail(ready.error());
-    agent::Fields request{"timeline", since ? format_time(*since) : ""};
+    node::Fields request{"timeline", since ? format_time(*since) : ""};
     co_return co_await client.call(std::move(request));
 }
 
-asio::awaitable<void> add_timeline(BlockingCluster& cluster, const Observation& node, std::optional<WallTime> since,
-                                   output::ClusterTimeline& timeline) {
+asio::awaitable<void> add_timeline(operation::BlockingCluster& cluster, const Observation& node,
+                                   std::optional<WallTime> since, output::ClusterTimeline& timeline) {
     const auto fields = co_await request_timeline(cluster, node, since);
     if (fields)
-        timeline.merge(agent::unpack_timeline(*fields, node.node));
+        timeline.merge(node::unpack_timeline(*fields, node.node));
     else
         timeline.missing[node.node] = fields.error().what;
 }
 
-asio::awaitable<output::ClusterTimeline> collect_timelines(BlockingCluster& cluster, std::optional<WallTime> since) {
+asio::awaitable<output::ClusterTimeline> collect_timelines(operation::BlockingCluster& cluster,
+                                                           std::optional<WallTime> since) {
     output::ClusterTimeline timeline;
     std::vector<asio::awaitable<void>> requests;
     for (const auto* node : cluster.view().servers())
@@ -40,7 +41,7 @@ asio::awaitable<output::ClusterTimeline> collect_timelines(BlockingCluster& clus
 }  // namespace
 
 output::ClusterTimeline timeline_of_others(const config::Config& config, std::optional<WallTime> since) {
-    BlockingCluster cluster{config};
+    operation::BlockingCluster cluster{config};
     cluster.probe();
     return cluster.run(collect_timelines(cluster, since));
 }

@@ -1,6 +1,6 @@
 #pragma once
 // The statements of a membership change on a witness. Each call has its own session.
-#include "commands/shared.hpp"
+#include "commands/commands.hpp"
 
 namespace pgcm::commands {
 

@@ -38,7 +38,7 @@ struct RebuildRequest {
     bool operator==(const RebuildRequest&) const = default;
 };
 
-// The planned operation that the agents carry out, or will. commands/planned/record.hpp has all its steps.
+// The planned operation that the agents carry out, or will. operation/record.hpp has all its steps.
 struct PlannedSummary {
     std::string id;
     std::string title;  // "rolling restart"

@@ -6,7 +6,7 @@
 #include <boost/asio/use_future.hpp>
 #include <thread>
 
-#include "agent/pooler/pause.hpp"
+#include "node/pooler/pause.hpp"
 
 namespace pgcm::upgrade {
 
@@ -20,7 +20,7 @@ class BackgroundPause {
     BackgroundPause(const BackgroundPause&) = delete;
     BackgroundPause& operator=(const BackgroundPause&) = delete;
 
-    // See agent::PoolerPause.
+    // See node::PoolerPause.
     Result<void> begin(milliseconds limit) {
         return boost::asio::co_spawn(io_, pause_.begin(limit), boost::asio::use_future).get();
     }
@@ -30,7 +30,7 @@ class BackgroundPause {
     config::Config config_;
     boost::asio::io_context io_{1};
     boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{io_.get_executor()};
-    agent::PoolerPause pause_{io_.get_executor(), config_};
+    node::PoolerPause pause_{io_.get_executor(), config_};
     std::thread thread_{[this] { io_.run(); }};
 };
 

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "agent/pooler/pause.hpp"
 #include "commands/planned/follow.hpp"
 #include "failover/sync_names.hpp"
+#include "node/pooler/pause.hpp"
 #include "os/effective_user.hpp"
 #include "output/units.hpp"
 #include "upgrade/method.hpp"
@@ -74,14 +74,14 @@ class UpgradeCommand {
         for (const auto& node : nodes_) {
             const auto began = cluster_.clock().now();
             const auto what = fmt::format("check {} for PostgreSQL {}", node.str(), target.version);
-            report(commands::step_of("check", what, StepState::running, ""));
+            report(operation::step_of("check", what, StepState::running, ""));
             const auto answer = agents_.send(
                 node, Order::check,
                 {{"target", target}, {"survey", *survey}, {"primary", node == primary_}, {"chooses_methods", true}});
             if (!answer) return fail(answer.error());
             const auto& checked = result.nodes.emplace_back(answer->get<NodeCheck>());
-            report(commands::step_of("check", what, checked.problems.empty() ? StepState::done : StepState::failed, "",
-                                     to_ms(cluster_.clock().now() - began)));
+            report(operation::step_of("check", what, checked.problems.empty() ? StepState::done : StepState::failed, "",
+                                      to_ms(cluster_.clock().now() - began)));
         }
         result.keeper = choose_methods(result.nodes, config().policy, options_.may_link);
         estimate_downtime(result, survey->get<Survey>(), config().policy);
@@ -93,7 +93,7 @@ class UpgradeCommand {
         if (!checked) return fail(checked.error());
         if (const auto problem = checked->first_problem()) return fail(*problem);
 
-        auto operation = commands::new_operation(OperationKind::upgrade, fmt::format("upgrade to {}", target.version));
+        auto operation = operation::new_operation(OperationKind::upgrade, fmt::format("upgrade to {}", target.version));
         operation.steps = upgrade_steps(primary_, checked->old_version, target.version);
         target.keeper = checked->keeper;
         for (const auto& node : checked->nodes) target.methods[node.node] = node.method;
@@ -119,7 +119,7 @@ class UpgradeCommand {
         const int old_version = state.at("old_version");
         const auto writes = agents_.send(primary_, Order::writes);
         if (!writes) return fail(writes.error());
-        auto operation = commands::new_operation(OperationKind::rollback, fmt::format("rollback to {}", old_version));
+        auto operation = operation::new_operation(OperationKind::rollback, fmt::format("rollback to {}", old_version));
         operation.steps = rollback_steps(primary_, old_version, state.at("new_version"));
         // Statistics lag, and begin anew on a promoted standby, so they prove no absence of writes.
         const auto known = writes->get<std::string>();
@@ -138,7 +138,7 @@ class UpgradeCommand {
         if (directories.empty())
             return fail(ErrorCode::refused, "there is no upgrade to finish", "pgcm upgrade --to VERSION");
 
-        auto operation = commands::new_operation(OperationKind::finish_upgrade, "end of the upgrade");
+        auto operation = operation::new_operation(OperationKind::finish_upgrade, "end of the upgrade");
         operation.steps = finish_steps(config(), primary_);
         return carry_out(operation, {},
                          "These copies will be deleted, and no rollback is possible afterwards:" + directories);
@@ -148,9 +148,9 @@ class UpgradeCommand {
         const auto record = running_record();
         if (!record) return fail(record.error());
         auto operation =
-            commands::new_operation(record->operation.kind, "abandon the upgrade on " + config().local->str());
-        auto& step = operation.steps.emplace_back(commands::PlannedStep{
-            commands::PlannedStepKind::release, "start the server as a standby, and release the agent"});
+            operation::new_operation(record->operation.kind, "abandon the upgrade on " + config().local->str());
+        auto& step = operation.steps.emplace_back(operation::PlannedStep{
+            operation::PlannedStepKind::release, "start the server as a standby, and release the agent"});
 
         const auto& coordinator = *cluster_.probe().find(record->coordinator);
         if (record->coordinator != config().local && accepts_as(Role::primary, coordinator))
@@ -228,7 +228,7 @@ class UpgradeCommand {
     Result<void> check_cluster(bool stops_primary) {
         if (!has_unix_users()) return fail(ErrorCode::usage, "this command is not supported on Windows");
         const auto& view = cluster_.probe();
-        auto ready = commands::check_agents_can_operate(cluster_);
+        auto ready = operation::check_agents_can_operate(cluster_);
         if (!ready) return ready;
         primary_ = cluster_.primary().value();
 
@@ -242,7 +242,7 @@ class UpgradeCommand {
                             "start it, or remove the node; see `pgcm status`");
             nodes_.push_back(node->node);
         }
-        return stops_primary ? cluster_.run(agent::check_poolers(config())) : Result<void>{};
+        return stops_primary ? cluster_.run(node::check_poolers(config())) : Result<void>{};
     }
 
     Result<States> read_states(bool stops_primary) {
@@ -309,7 +309,7 @@ class UpgradeCommand {
         if (auto possible = check_keeper_answers(*record); !possible) return fail(possible.error());
 
         auto operation =
-            commands::new_operation(OperationKind::rollback, fmt::format("rollback to {}", record->old_copy.version));
+            operation::new_operation(OperationKind::rollback, fmt::format("rollback to {}", record->old_copy.version));
         operation.steps = return_steps(record->coordinator, record->old_copy.version, record->is_committed);
         const auto plan = record->has_new_data
                               ? loss_text(record->stopped_at)
@@ -320,7 +320,7 @@ class UpgradeCommand {
         if (auto written = write_request(config().state_dir, LocalRequest::rollback); !written)
             return fail(written.error());
         auto ended = commands::follow_operation(cluster_, record->operation.id, {options_.progress, upgrade_patience});
-        if (ended && ended->state == commands::OperationState::done)
+        if (ended && ended->state == operation::OperationState::done)
             return fail("the upgrade was complete before the rollback began", "pgcm upgrade --rollback");
         return ended.map([&](PlannedOperation returned) {
             returned.title = operation.title;
@@ -328,7 +328,7 @@ class UpgradeCommand {
         });
     }
 
-    commands::BlockingCluster cluster_;
+    operation::BlockingCluster cluster_;
     CommandOptions options_;
     OrderClient agents_;
     NodeName primary_;

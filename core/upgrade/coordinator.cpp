@@ -1,22 +1,22 @@
-// The primary's part in an upgrade, its rollback or its end (PROTOCOL.md, "Major upgrades").
+// Carries out the tasks of the CoordinatorMachine on the primary's host.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "agent/state_store.hpp"
-#include "agent/workers.hpp"
-#include "commands/planned/store.hpp"
 #include "failover/promises.hpp"
+#include "node/state_store.hpp"
+#include "node/workers.hpp"
+#include "operation/store.hpp"
 #include "output/units.hpp"
 #include "postgres/protocol.hpp"
 #include "upgrade/background_pause.hpp"
 #include "upgrade/carry_over.hpp"
+#include "upgrade/coordinator_machine.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/order_client.hpp"
 #include "upgrade/primary.hpp"
 #include "upgrade/programs.hpp"
 #include "upgrade/seed.hpp"
 #include "upgrade/statistics.hpp"
-#include "upgrade/steps.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -33,123 +33,87 @@ class Coordinator {
         : host_(host),
           record_(host.record()),
           operation_(record_.operation),
+          machine_(record_),
           local_(*host.config().local),
           cluster_(host.config(), postgres::worker_session),
           primary_(host, cluster_) {}
 
     Result<void> run() {
-        if (is_holding())
-            if (auto held = host_.hold_agent(); !held) return held;
-
-        for (;;) {
+        for (Detail outcome;;) {
+            const bool is_held = exists(node::hold_path(config().state_dir, node::HoldReason::upgrade)).value_or(true);
             const auto request = read_request(config().state_dir);
-            if (request && request != LocalRequest::rollback) return host_.abandon(*request);
-            if (is_rollback_requested()) go_back(std::nullopt);
-
-            auto* step = operation_.current_step();
-            if (step == nullptr) return end();
-            if (auto done = run_step(*step); !done) {
+            const auto task = machine_.advance(outcome, {request, is_held, cluster_.clock().wall()});
+            if (task == Task::end) return end();
+            if (task == Task::abandon) return host_.abandon(*request);
+            if (task == Task::retry_later) {
                 cluster_.sleep(step_retry_interval);
-                return done;
+                return fail(machine_.error());
             }
+            outcome = execute(task);
         }
     }
 
   private:
-    using Kind = commands::PlannedStepKind;
+    using Task = CoordinatorTask;
     using Detail = Result<std::string>;
 
     const config::Config& config() const { return host_.config(); }
     WallTime now() const { return cluster_.clock().wall(); }
-    bool is_holding() const { return record_.is_committed && !record_.is_released; }
-    bool goes_forward() const { return operation_.kind == OperationKind::upgrade && !record_.goes_back; }
-    const Copy& target() const { return goes_forward() ? record_.new_copy : record_.old_copy; }
-
-    bool is_rollback_requested() const {
-        return goes_forward() && !record_.is_released && read_request(config().state_dir) == LocalRequest::rollback;
-    }
-    bool is_interrupted() const {
-        const auto request = read_request(config().state_dir);
-        return request && (request != LocalRequest::rollback || is_rollback_requested());
-    }
+    bool is_holding() const { return machine_.is_holding(); }
+    bool goes_forward() const { return machine_.goes_forward(); }
+    const Copy& target() const { return machine_.target(); }
 
     // Best effort, because the server may be down; the record on disk is what counts.
     Result<void> publish() {
-        const auto store = [this](commands::StoredOperation& stored) -> Result<void> {
+        const auto store = [this](operation::StoredOperation& stored) -> Result<void> {
             stored = operation_;
             return {};
         };
         cluster_.probe();
         return cluster_.primary()
-            .and_then([&](const NodeName& primary) { return commands::change_operation(cluster_, primary, store); })
-            .map([](const commands::StoredOperation&) {});
-    }
-
-    // Error: the step must be repeated.
-    Result<void> run_step(commands::PlannedStep& step) {
-        is_repeated_ = step.state == StepState::running;
-        step.begin(now());
-        if (auto saved = host_.save(); !saved) return saved;
-        const auto published = publish();
-        // The standbys leave the upgrade unless they see these steps.
-        const bool must_be_seen = (step.kind == Kind::hold || step.kind == Kind::stop) && !record_.is_committed;
-
-        const auto outcome = must_be_seen && !published ? Detail{fail(published.error())} : execute(step);
-        if (!outcome && is_interrupted()) return {};
-
-        // Clients may have committed on the server that runs now, so only the operator may give it up.
-        const bool is_past_return = is_holding() && (!goes_forward() || record_.has_new_data);
-        if (!outcome && is_past_return) {
-            step.detail = "to be repeated: " + outcome.error().what;
-            (void)host_.save().and_then([this] { return publish(); });
-            return fail(outcome.error());
-        }
-
-        step.end(outcome, now());
-        commands::record_in_history(config(), operation_, step);
-        if (!outcome) go_back(outcome.error());
-        return host_.save();
-    }
-
-    // Without an error, the operator has asked for it.
-    void go_back(std::optional<Error> error) {
-        for (auto& step : operation_.steps)
-            if (step.state == StepState::planned || step.state == StepState::running) step.state = StepState::skipped;
-        operation_.is_cancelled = !error;
-        if (!operation_.error) operation_.error = std::move(error);
-
-        const bool has_nothing_to_undo = record_.is_released || operation_.kind == OperationKind::finish_upgrade;
-        if (has_nothing_to_undo || std::exchange(record_.goes_back, true)) return;
-        if (operation_.error)
-            operation_.error->what += fmt::format("; the cluster still runs PostgreSQL {}",
-                                                  (record_.is_committed ? record_.old_copy : host_.current()).version);
-        std::ranges::copy(return_steps(local_, record_.old_copy.version, record_.is_committed),
-                          std::back_inserter(operation_.steps));
+            .and_then([&](const NodeName& primary) { return operation::change_operation(cluster_, primary, store); })
+            .map([](const operation::StoredOperation&) {});
     }
 
     Result<void> end() {
-        using enum commands::OperationState;
-        operation_.state = operation_.error ? failed : operation_.is_cancelled ? cancelled : done;
         // In the other order, the agent would take the operation for abandoned.
         cluster_.wait_until(config().command_timeout, [this](const View&) { return publish().has_value(); });
         return host_.end_operation();
     }
 
-    Detail execute(const commands::PlannedStep& step) {
-        const auto plain = [](const Result<void>& done) { return done.map([] { return std::string{}; }); };
-        switch (step.kind) {
-            case Kind::prepare: return prepare();
-            case Kind::hold: return plain(hold_standbys());
-            case Kind::stop: return plain(stop());
-            case Kind::pg_upgrade: return plain(upgrade_data());
-            case Kind::start: return plain(primary_.start(target()));
-            case Kind::serve: return serve();
-            case Kind::standbys: return wait_for_standbys();
-            case Kind::release: return plain(release());
-            case Kind::analyze: return analyze();
-            case Kind::remove_copy: return remove_copy(step.node);
-            default: return fail(fmt::format("the step {} does not belong to an upgrade", name_of(step.kind)));
+    Detail execute(Task task) {
+        Result<void> done;
+        switch (task) {
+            case Task::save: done = host_.save(); break;
+            case Task::publish: done = publish(); break;
+            case Task::record_history: operation::record_in_history(config(), operation_, machine_.step()); break;
+            case Task::prepare: return prepare();
+            case Task::hold_standbys: done = hold_standbys(); break;
+            case Task::note_term: note_term(); break;
+            case Task::await_holds: done = wait_until_held(hold_timeout); break;
+            case Task::pause_poolers: done = pause_poolers(); break;
+            case Task::hold_agent: done = host_.hold_agent(); break;
+            case Task::await_agent_exit: done = wait_for_agent_exit(); break;
+            case Task::confirm_holds: done = wait_until_held(0ms); break;
+            case Task::choose_term: choose_term(); break;
+            case Task::stop_server: done = stop_server(); break;
+            case Task::pg_upgrade: done = upgrade_data(); break;
+            case Task::select_copy: done = primary_.select(target()); break;
+            case Task::start_new_copy: done = primary_.start_new_copy(); break;
+            case Task::make_primary: done = primary_.make_primary(target()); break;
+            case Task::serve: return serve();
+            case Task::await_standbys: return wait_for_standbys();
+            case Task::resume_poolers: resume_poolers(); break;
+            case Task::keep_serving: done = primary_.keep_serving(); break;
+            case Task::write_first_lease: done = primary_.write_first_lease(); break;
+            case Task::release_agent: done = release_agent(); break;
+            case Task::analyze: return analyze();
+            case Task::remove_copy: return remove_copy(machine_.step().node);
+            case Task::end:
+            case Task::abandon:
+            case Task::retry_later: break;
         }
+        return done.map([] { return std::string{}; });
     }
 
     Detail prepare() {
@@ -180,7 +144,7 @@ class Coordinator {
     }
 
     Result<void> hold_standbys() {
-        if (wait_until_held(is_repeated_ ? step_retry_interval : 0ms)) return {};
+        if (wait_until_held(machine_.is_repeated() ? step_retry_interval : 0ms)) return {};
         std::vector<NodeName> nodes;
         for (const auto& node : config().nodes)
             if (node.name != local_ && !has_session(*cluster_.view().local_node(), held_session(node.name)))
@@ -201,41 +165,37 @@ class Coordinator {
         return held || ordered ? held : ordered;
     }
 
-    Result<void> commit() {
+    void note_term() {
+        seen_term_ = failover::highest_term(cluster_.view(), State{}, config().policy);
         (void)cluster_.query(local_, "CHECKPOINT");  // shortens the shutdown
-        auto done = wait_until_held(hold_timeout);
-        if (done && !config().poolers.empty()) done = poolers_.emplace(config()).begin(longest_upgrade_pause);
-        if (done) done = host_.hold_agent();
-        if (!done) return done;
+    }
 
-        // Only now is it certain that no standby has seen this agent and left.
+    Result<void> pause_poolers() {
+        return config().poolers.empty() ? Result<void>{} : poolers_.emplace(config()).begin(longest_upgrade_pause);
+    }
+
+    Result<void> wait_for_agent_exit() {
         const auto agent_is_gone = [this](const View& view) {
             return !has_session(*view.local_node(), agent_session(local_));
         };
-        if (!cluster_.wait_until(step_retry_interval, agent_is_gone)) return fail("the local agent is still connected");
-        if (done = wait_until_held(0ms); !done) return done;
-
-        const auto state = agent::load_state(config().state_dir, boot_id()).state;
-        const auto lease_term = agent::load_lease_file(config().state_dir, boot_id()).record.term;
-        record_.term =
-            std::max({failover::highest_term(cluster_.view(), state, config().policy), lease_term, seen_term_}) + 1;
-        record_.is_committed = true;
-        record_.outage_began = now();
-        if (goes_forward()) record_.stopped_at = now();
-        return host_.save();
+        if (cluster_.wait_until(step_retry_interval, agent_is_gone)) return {};
+        return fail("the local agent is still connected");
     }
 
-    Result<void> stop() {
-        // The votes show the term only while the agent runs.
-        seen_term_ = failover::highest_term(cluster_.view(), State{}, config().policy);
-        if (!record_.is_committed)
-            if (auto committed = commit(); !committed) return committed;
+    void choose_term() {
+        const auto state = node::load_state(config().state_dir, boot_id()).state;
+        const auto lease_term = node::load_lease_file(config().state_dir, boot_id()).record.term;
+        record_.term =
+            std::max({failover::highest_term(cluster_.view(), state, config().policy), lease_term, seen_term_}) + 1;
+    }
+
+    Result<void> stop_server() {
         return goes_forward() ? primary_.shut_down_cleanly() : host_.stop(host_.current(), server::StopMode::clean);
     }
 
     Result<void> upgrade_data() {
         // An interrupted pg_upgrade leaves a half-filled directory, and perhaps a server of either version.
-        if (is_repeated_) {
+        if (machine_.is_repeated()) {
             if (const auto fresh = create_new_copy(); !fresh) return fail(fresh.error());
             if (auto stopped = primary_.shut_down_cleanly(); !stopped) return stopped;
         }
@@ -265,7 +225,8 @@ class Coordinator {
         Result<void> serving;
         const bool holds = cluster_.wait_until(timeout, [&](const View& view) {
             if (is_holding()) serving = primary_.keep_serving();
-            if (serving && is_interrupted()) serving = fail(ErrorCode::interrupted, "interrupted by the operator");
+            if (serving && machine_.is_interrupted_by(read_request(config().state_dir)))
+                serving = fail(ErrorCode::interrupted, "interrupted by the operator");
             return !serving || condition(view);
         });
         return serving.map([&] { return holds; });
@@ -302,7 +263,7 @@ class Coordinator {
     // Also without a pause, which an interrupted upgrade has lost. A pooler that is down forgets it at its start.
     void forget_former_version() {
         for (const auto& pooler : config().poolers) {
-            agent::PoolerConsole console{cluster_.executor(), config(), pooler};
+            node::PoolerConsole console{cluster_.executor(), config(), pooler};
             (void)cluster_.run(console.reconnect());
         }
     }
@@ -342,18 +303,7 @@ class Coordinator {
         return fail(text, "on those hosts: pgcm history");
     }
 
-    Result<void> release() {
-        if (!record_.is_committed) resume_poolers();
-        const bool is_held = exists(agent::UpgradeMarkers{config().state_dir}.holds_agent).value_or(true);
-        if (is_held && !record_.is_released) {
-            auto done = host_.hold_agent();
-            if (done && record_.is_committed) done = primary_.keep_serving();
-            // Without it, the agent gets its lease as after any start.
-            if (done) (void)primary_.write_first_lease();
-            record_.is_released = done.has_value();
-            if (done) done = host_.save();
-            if (!done) return done;
-        }
+    Result<void> release_agent() {
         if (auto released = host_.release_agent(); !released) return released;
         if (operation_.kind == OperationKind::upgrade) (void)remove_seed(record_.new_copy);
 
@@ -383,12 +333,12 @@ class Coordinator {
     UpgradeHost& host_;
     UpgradeRecord& record_;
     PlannedOperation& operation_;
+    CoordinatorMachine machine_;
     NodeName local_;
-    commands::BlockingCluster cluster_;
+    operation::BlockingCluster cluster_;
     HeldPrimary primary_;
     std::optional<BackgroundPause> poolers_;
     Term seen_term_ = 0;
-    bool is_repeated_ = false;  // the running step was interrupted before
 };
 
 }  // namespace

@@ -6,11 +6,11 @@
 #include <filesystem>
 #include <thread>
 
-#include "agent/local_node.hpp"
-#include "agent/state_store.hpp"
-#include "agent/workers.hpp"
-#include "bootstrap/blocking.hpp"
-#include "commands/blocking_cluster.hpp"
+#include "node/local_node.hpp"
+#include "node/state_store.hpp"
+#include "node/workers.hpp"
+#include "operation/blocking_cluster.hpp"
+#include "os/blocking.hpp"
 #include "os/clock.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/used_places.hpp"
@@ -26,8 +26,8 @@ template <class Operation>
 auto on_server(const config::Config& config, Operation operation) {
     const SystemClock clock;
     postgres::Resolver resolver;
-    agent::LocalNode node{config, clock, false, {}};
-    return bootstrap::block_on(operation(node.site(resolver).server));
+    node::LocalNode node{config, clock, false, {}};
+    return block_on(operation(node.site(resolver).server));
 }
 
 std::string debian_log_of(const Copy& copy) {
@@ -87,7 +87,7 @@ bool has_space_for_second(const Copy& copy) try {
 asio::awaitable<Result<OperationReport>> clone_from(const config::Config& config, NodeName source, bool is_standby) {
     const SystemClock clock;
     postgres::Resolver resolver;
-    agent::LocalNode node{config, clock, false, {}};
+    node::LocalNode node{config, clock, false, {}};
     auto site = node.site(resolver);
     server::RejoinRequest request{source,
                                   config.reach(*config.find(source)),
@@ -195,8 +195,7 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
     if (!has_space_for_second(record_.new_copy))
         if (done = remove(record_.new_copy); !done) return done;
 
-    if (const auto cloned = bootstrap::block_on(clone_from(config_, source, is_standby)); !cloned)
-        return fail(cloned.error());
+    if (const auto cloned = block_on(clone_from(config_, source, is_standby)); !cloned) return fail(cloned.error());
     record_.is_old_copy_spent = false;
     return save();
 }
@@ -276,21 +275,11 @@ Result<Paths> UpgradeHost::remove_files_of(const Copy& copy) const {
 }
 
 Result<void> UpgradeHost::hold_agent() {
-    if (watch_lock_) return {};
-    if (auto marked = write_file(agent::UpgradeMarkers{config_.state_dir}.holds_agent, ""); !marked) return marked;
-
-    const SystemClock clock;
-    for (const auto deadline = clock.now() + config_.command_timeout;; std::this_thread::sleep_for(10ms)) {
-        auto lock = FileLock::take(config_.state_dir + "/watch.lock", "upgrade");
-        if (lock) watch_lock_ = std::move(*lock);
-        if (lock) return {};
-        if (clock.now() >= deadline) return fail("could not hold the local agent: " + lock.error().what);
-    }
+    return block_on(hold_.begin("upgrade", config_.command_timeout));
 }
 
 Result<void> UpgradeHost::release_agent() {
-    watch_lock_.reset();
-    return remove_file(agent::UpgradeMarkers{config_.state_dir}.holds_agent);
+    return hold_.release();
 }
 
 Result<void> UpgradeHost::end_operation() {
@@ -304,12 +293,12 @@ Result<void> UpgradeHost::end_operation() {
     if (done && is_unchanged) done = remove(record_.new_copy);
     if (done) done = write_request(config_.state_dir, std::nullopt);
     if (done) done = is_over ? remove_record(config_.state_dir) : save();
-    return done.and_then([this] { return remove_file(agent::UpgradeMarkers{config_.state_dir}.running); });
+    return done.and_then([this] { return remove_file(node::upgrade_marker(config_.state_dir)); });
 }
 
 // The keeper may have been elected since it left the upgrade.
 Result<void> UpgradeHost::restore_from_keeper() {
-    commands::BlockingCluster cluster{config_};
+    operation::BlockingCluster cluster{config_};
     const auto runs_old_version = [&](const View& view) {
         const auto* keeper = view.find(record_.keeper);
         return keeper != nullptr && keeper->server_version.value_or(0) / 10000 == record_.old_copy.version;

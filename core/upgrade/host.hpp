@@ -1,6 +1,6 @@
 #pragma once
 // The two copies of this host during an upgrade, and its agent. Each function blocks and can be repeated.
-#include "os/lock.hpp"
+#include "operation/agent_hold.hpp"
 #include "os/removal.hpp"
 #include "server/local_server.hpp"
 #include "upgrade/record.hpp"
@@ -62,7 +62,7 @@ class UpgradeHost {
 
     config::Config config_;
     UpgradeRecord record_;
-    std::optional<FileLock> watch_lock_;
+    operation::AgentHold hold_{config_.state_dir, node::HoldReason::upgrade};
 };
 
 }  // namespace pgcm::upgrade

@@ -10,7 +10,7 @@ Error on_node(const NodeName& node, Error error) {
 
 }  // namespace
 
-OrderClient::OrderClient(commands::BlockingCluster& cluster) : cluster_(cluster), config_(cluster.config()) {
+OrderClient::OrderClient(operation::BlockingCluster& cluster) : cluster_(cluster), config_(cluster.config()) {
     // Checking or removing a copy takes longer than a statement.
     config_.command_timeout *= 10;
 }
@@ -41,7 +41,8 @@ Result<nlohmann::json> OrderClient::send(const NodeName& node, Order order, nloh
 }
 
 nlohmann::json begin_arguments(const PlannedOperation& operation, const NodeName& coordinator, const Target& target) {
-    return {{"operation", commands::operation_text(operation)}, {"coordinator", coordinator.str()}, {"target", target}};
+    return {
+        {"operation", operation::operation_text(operation)}, {"coordinator", coordinator.str()}, {"target", target}};
 }
 
 }  // namespace pgcm::upgrade

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "commands/admin_client.hpp"
-#include "commands/blocking_cluster.hpp"
+#include "operation/blocking_cluster.hpp"
 #include "upgrade/workers.hpp"
 
 namespace pgcm::upgrade {
@@ -11,7 +11,7 @@ namespace pgcm::upgrade {
 class OrderClient {
   public:
     // The cluster outlives it.
-    explicit OrderClient(commands::BlockingCluster& cluster);
+    explicit OrderClient(operation::BlockingCluster& cluster);
 
     // An idle agent needs a few seconds to notice a session, so open all before the first order.
     Result<void> open(const std::vector<NodeName>& nodes);
@@ -22,7 +22,7 @@ class OrderClient {
   private:
     commands::AdminClient& client_of(const NodeName& node);
 
-    commands::BlockingCluster& cluster_;
+    operation::BlockingCluster& cluster_;
     config::Config config_;
     std::map<NodeName, commands::AdminClient> clients_;
 };

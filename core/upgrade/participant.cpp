@@ -1,7 +1,7 @@
-// A standby's part in an upgrade or its rollback (PROTOCOL.md, "Major upgrades").
-#include "commands/planned/store.hpp"
+// Carries out the tasks of the ParticipantMachine on a standby's host.
 #include "failover/sync_names.hpp"
-#include "postgres/protocol.hpp"
+#include "operation/store.hpp"
+#include "upgrade/participant_machine.hpp"
 #include "upgrade/seed.hpp"
 #include "upgrade/standby_copy.hpp"
 #include "upgrade/workers.hpp"
@@ -30,55 +30,50 @@ class Participant {
         if (auto held = host_.hold_agent(); !held) return held;
         if (host_.config().find(record_.coordinator) == nullptr) return host_.abandon(LocalRequest::abandon);
 
+        ParticipantMachine machine{record_};
         const auto& clock = cluster_.clock();
         for (const auto deadline = clock.now() + participant_lifetime; clock.now() < deadline;) {
             const auto request = read_request(host_.config().state_dir);
             if (request && request != LocalRequest::rollback) return host_.abandon(*request);
 
-            cluster_.probe();
-            if (coordinator().reach == Reach::accepting) (void)cluster_.query(record_.coordinator, "SELECT 1");
-            if (auto followed = follow_coordinator(); !followed) {
+            const auto task = machine.advance(cluster_.view(), is_on_new_copy());
+            if (task == Task::release_agent) return host_.end_operation();
+            if (auto done = execute(task); !done) {
                 cluster_.sleep(clone_retry_interval);
-                return followed;
+                return done;
             }
-            if (may_resume()) {
-                // The coordinator holds its agent and then looks for this session; so one of the two sees the other.
-                cluster_.disconnect();
-                cluster_.probe();
-                if (may_resume()) return host_.end_operation();
-            }
-            cluster_.sleep(participant_interval);
         }
         return {};
     }
 
   private:
+    using Task = ParticipantTask;
+
     const Observation& coordinator() const { return *cluster_.view().find(record_.coordinator); }
-    bool coordinator_has_agent() const { return has_session(coordinator(), agent_session(record_.coordinator)); }
     bool is_on_new_copy() const { return &host_.current() == &record_.new_copy; }
 
-    // Null until the coordinator has completed the start of one.
-    const Copy* served_copy() const {
-        if (!coordinator_has_agent() && !has_session(coordinator(), std::string{postgres::serving_session}))
-            return nullptr;
-        const bool is_new = coordinator().server_version.value_or(0) / 10000 == record_.new_copy.version;
-        return is_new ? &record_.new_copy : &record_.old_copy;
+    Result<void> execute(Task task) {
+        switch (task) {
+            case Task::probe: probe(); break;
+            case Task::clone: return is_turn_to_clone() ? clone() : Result<void>{};
+            case Task::restore_old_copy: return host_.restore_old_copy(record_.coordinator, false);
+            case Task::select_old_copy: return host_.select(record_.old_copy);
+            case Task::select_new_copy: return host_.select(record_.new_copy);
+            case Task::start: return start();
+            case Task::start_without_upstream: return host_.start(false);
+            case Task::close_session:
+                cluster_.disconnect();
+                cluster_.probe();
+                break;
+            case Task::release_agent: break;
+        }
+        return {};
     }
 
-    bool may_resume() const {
-        using enum commands::PlannedStepKind;
-        const auto& planned = coordinator().planned;
-        const bool is_about_to_stop = accepts_as(Role::primary, coordinator()) && planned &&
-                                      planned->id == record_.operation.id &&
-                                      (planned->step == name_of(hold) || planned->step == name_of(stop));
-        return coordinator_has_agent() && served_copy() == &host_.current() && is_complete() && !is_about_to_stop;
-    }
-
-    bool is_complete() const { return is_on_new_copy() ? record_.is_cloned : !record_.is_old_copy_spent; }
-
-    bool is_asked_for_old_copy() const {
-        const auto& local = *cluster_.view().find(local_);
-        return local_ == record_.keeper && has_session(local, std::string{postgres::old_copy_session});
+    void probe() {
+        if (std::exchange(has_probed_, true)) cluster_.sleep(participant_interval);
+        cluster_.probe();
+        if (coordinator().reach == Reach::accepting) (void)cluster_.query(record_.coordinator, "SELECT 1");
     }
 
     // What the restartpoint writes while pg_upgrade runs, the shutdown of this server need not.
@@ -87,19 +82,7 @@ class Participant {
         if (replayed && std::exchange(flushed_until_, replayed) != replayed) (void)cluster_.query(local_, "CHECKPOINT");
     }
 
-    Result<void> follow_coordinator() {
-        const auto* served = served_copy();
-        if (served == &record_.new_copy && !record_.is_cloned) return is_turn_to_clone() ? clone() : Result<void>{};
-        if (served == &record_.old_copy && record_.is_old_copy_spent)
-            return host_.restore_old_copy(record_.coordinator, false);
-        if (served != nullptr)
-            if (auto selected = host_.select(*served); !selected) return selected;
-
-        // Without a running server, the keeper could not be asked for its old copy.
-        const bool has_no_copy = local_ == record_.keeper && !is_complete();
-        if (served == nullptr && (has_no_copy || is_asked_for_old_copy()))
-            return host_.select(record_.old_copy).and_then([this] { return host_.start(false); });
-        if (!is_complete()) return {};
+    Result<void> start() {
         if (!is_on_new_copy() && coordinator().reach != Reach::accepting) prepare_shutdown();
 
         // After a failover, the old copy points at a node that is no longer the primary, and whose WAL has diverged.
@@ -154,19 +137,20 @@ class Participant {
     }
 
     std::optional<WallTime> stop_time() {
-        const auto stored = commands::read_operation(cluster_, record_.coordinator);
+        const auto stored = operation::read_operation(cluster_, record_.coordinator);
         if (stored && *stored)
             for (const auto& step : (*stored)->steps)
-                if (step.kind == commands::PlannedStepKind::stop && step.began) return *step.began + step.took;
+                if (step.kind == operation::PlannedStepKind::stop && step.began) return *step.began + step.took;
         return cluster_.clock().wall();
     }
 
     UpgradeHost& host_;
     UpgradeRecord& record_;
     NodeName local_;
-    commands::BlockingCluster cluster_;
+    operation::BlockingCluster cluster_;
     std::optional<BootTime> other_clone_seen_at_;
     std::optional<Lsn> flushed_until_;
+    bool has_probed_ = false;
 };
 
 }  // namespace

@@ -3,18 +3,18 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "agent/local_node.hpp"
-#include "agent/state_store.hpp"
 #include "bootstrap/sql.hpp"
 #include "failover/membership/members.hpp"
 #include "model/sync_set.hpp"
+#include "node/local_node.hpp"
+#include "node/state_store.hpp"
 #include "postgres/protocol.hpp"
 #include "postgres/role_settings.hpp"
 #include "upgrade/survey.hpp"
 
 namespace pgcm::upgrade {
 
-HeldPrimary::HeldPrimary(UpgradeHost& host, commands::BlockingCluster& cluster)
+HeldPrimary::HeldPrimary(UpgradeHost& host, operation::BlockingCluster& cluster)
     : host_(host), cluster_(cluster), serving_(host.config(), postgres::serving_session) {}
 
 std::string HeldPrimary::unheld_nodes() const {
@@ -80,10 +80,10 @@ Result<void> HeldPrimary::shut_down_cleanly() {
 }
 
 Result<void> HeldPrimary::promote() {
-    agent::LocalNode node{host_.config(), cluster_.clock(), false, {}};
+    node::LocalNode node{host_.config(), cluster_.clock(), false, {}};
     auto site = node.site(cluster_.resolver());
     const auto promoted =
-        cluster_.run(server::promote(site, {node.peer_slots(true), {}, agent::promotion_id(), host_.record().term}));
+        cluster_.run(server::promote(site, {node.peer_slots(true), {}, node::promotion_id(), host_.record().term}));
     cluster_.probe();
     return promoted.map([](const OperationReport&) {});
 }
@@ -102,7 +102,7 @@ Result<void> HeldPrimary::adapt_catalog(const Copy& copy) {
     // pg_upgrade begins at timeline 1, and the old copy lacks the changes of the membership since the upgrade.
     std::string sql = "SELECT 1";
     if (const auto& mark = local().mark; mark && local().timeline && mark->timeline != *local().timeline) {
-        const PromotionMark fresh{agent::promotion_id(), *local().timeline, host_.record().term};
+        const PromotionMark fresh{node::promotion_id(), *local().timeline, host_.record().term};
         sql += ";" + postgres::keep_setting(postgres::mark_setting,
                                             postgres::mark_text(fresh, local().written.value_or(Lsn{})));
     }
@@ -112,20 +112,14 @@ Result<void> HeldPrimary::adapt_catalog(const Copy& copy) {
     return cluster_.query(local().node, sql).map([](const postgres::Table&) {});
 }
 
-// From its first connection on, the new copy may have commits that a return to the old one would lose.
 Result<void> HeldPrimary::start_new_copy() {
-    auto& record = host_.record();
-    const auto& paths = record.new_copy.paths;
-    const auto before = server::read_control_data(paths.bin_dir, paths.data_dir);
-    if (!before) return fail(before.error());
-
-    record.has_new_data = true;
-    const bool links = record.method_of(*host_.config().local) == FileTransfer::link;
-    auto done = (links ? host_.spend_old_copy() : host_.save()).and_then([this] { return host_.start(true); });
+    const auto& record = host_.record();
+    auto done = record.is_old_copy_spent ? host_.spend_old_copy() : Result<void>{};
+    if (done) done = host_.start(true);
     if (done || host_.is_running(record.new_copy)) return done;
 
-    const auto after = server::read_control_data(paths.bin_dir, paths.data_dir);
-    const bool is_untouched = after && after->shut_down() && after->checkpoint == before->checkpoint;
+    const auto after = server::read_control_data(record.new_copy.paths.bin_dir, record.new_copy.paths.data_dir);
+    const bool is_untouched = after && after->shut_down() && after->checkpoint == first_checkpoint_;
     if (is_untouched) (void)host_.reclaim_old_copy();
     return done;
 }
@@ -136,7 +130,7 @@ Result<void> HeldPrimary::restore_old_copy() {
     if (!done) return done;
 
     // The session ends when the keeper stops its new copy, which may still be incomplete.
-    commands::BlockingCluster request{host_.config(), postgres::old_copy_session};
+    operation::BlockingCluster request{host_.config(), postgres::old_copy_session};
     const auto is_answered = [&](const View& view) {
         const auto* keeper = view.find(record.keeper);
         if (keeper == nullptr || keeper->server_version.value_or(0) / 10000 == record.old_copy.version) return true;
@@ -147,11 +141,10 @@ Result<void> HeldPrimary::restore_old_copy() {
     return host_.restore_from_keeper();
 }
 
-Result<void> HeldPrimary::start(const Copy& copy) {
+Result<void> HeldPrimary::select(const Copy& copy) {
     const auto& record = host_.record();
     const auto& policy = host_.config().policy;
-    const bool is_new = &copy == &record.new_copy;
-    const bool is_first_start = is_new && !record.has_new_data;
+    const bool is_first_start = &copy == &record.new_copy && !record.has_new_data;
 
     auto done = is_first_start ? check_nobody_left() : Result<void>{};
     // The agent would do the same after sync.degrade_after.
@@ -159,10 +152,17 @@ Result<void> HeldPrimary::start(const Copy& copy) {
         done = server::set_parameters(copy.paths.data_dir, {{"synchronous_standby_names", ""}});
     if (done) done = host_.select(copy);
     if (done) done = host_.stop(host_.unused(), server::StopMode::immediate);
-    if (!done) return done;
+    if (!done || !is_first_start) return done;
 
-    if (is_first_start) done = start_new_copy();
-    if (!is_new && record.is_old_copy_spent) done = restore_old_copy();
+    return server::read_control_data(copy.paths.bin_dir, copy.paths.data_dir).map([this](const auto& control) {
+        first_checkpoint_ = control.checkpoint;
+    });
+}
+
+Result<void> HeldPrimary::make_primary(const Copy& copy) {
+    const auto& record = host_.record();
+    auto done = Result<void>{};
+    if (record.is_old_copy_spent) done = &copy == &record.new_copy ? host_.spend_old_copy() : restore_old_copy();
     if (done) done = run_server(!host_.is_standby(copy));
     if (done && local().role == Role::standby) done = promote();
     return done.and_then([&] { return adapt_catalog(copy); });
@@ -193,7 +193,7 @@ Result<void> HeldPrimary::write_first_lease() {
     auto lease = failover::initial_lease(view, State{}, config.policy);
     if (!lease) return {};
     lease->term = std::max(lease->term, host_.record().term + 1);
-    return agent::store_lease_file(config.state_dir, agent::lease_document({*lease}, boot_id()));
+    return node::store_lease_file(config.state_dir, node::lease_document({*lease}, boot_id()));
 }
 
 }  // namespace pgcm::upgrade

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "agent/workers.hpp"
+#include "node/workers.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::upgrade {
@@ -77,7 +77,7 @@ Result<std::optional<UpgradeRecord>> load_record(const std::string& state_dir) t
                          node("upgraded_primary"),
                          document.at("has_new_data"),
                          parse_time(document.at("stopped_at").get<std::string>()),
-                         commands::parse_operation(document.at("operation").dump()).value(),
+                         operation::parse_operation(document.at("operation").dump()).value(),
                          node("coordinator"),
                          document.at("term"),
                          document.at("committed"),
@@ -104,7 +104,7 @@ Result<void> store_record(const std::string& state_dir, const UpgradeRecord& rec
                   {"upgraded_primary", record.upgraded_primary.str()},
                   {"has_new_data", record.has_new_data},
                   {"stopped_at", record.stopped_at ? format_time(*record.stopped_at) : ""},
-                  {"operation", json::parse(commands::operation_text(record.operation))},
+                  {"operation", json::parse(operation::operation_text(record.operation))},
                   {"coordinator", record.coordinator.str()},
                   {"term", record.term},
                   {"committed", record.is_committed},
@@ -135,7 +135,7 @@ Result<void> write_request(const std::string& state_dir, const std::optional<Loc
 }
 
 bool is_worker_needed(const std::string& state_dir) {
-    return exists(agent::UpgradeMarkers{state_dir}.running).value_or(true);
+    return exists(node::upgrade_marker(state_dir)).value_or(true);
 }
 
 }  // namespace pgcm::upgrade

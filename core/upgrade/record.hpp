@@ -3,16 +3,16 @@
 // upgrades"). It is a file of the state directory, because the servers are down for part of that time.
 #include <nlohmann/json_fwd.hpp>
 
-#include "commands/planned/record.hpp"
 #include "config/upgraded_paths.hpp"
 #include "model/lease.hpp"
+#include "operation/record.hpp"
 #include "os/file_transfer.hpp"
 #include "server/data_directory/auto_conf.hpp"
 
 namespace pgcm::upgrade {
 
-using commands::OperationKind;
-using commands::PlannedOperation;
+using operation::OperationKind;
+using operation::PlannedOperation;
 
 // What the operator asks for.
 struct Target {

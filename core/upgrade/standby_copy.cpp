@@ -4,8 +4,8 @@
 
 #include <filesystem>
 
-#include "agent/cipher.hpp"
-#include "commands/planned/store.hpp"
+#include "node/cipher.hpp"
+#include "operation/store.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/programs.hpp"
@@ -69,7 +69,7 @@ class SeededCopy {
                                      postgres::Session::quote_literal(path), offset, bytes);
         const auto answer = cluster_.query(record_.coordinator, sql);
         if (!answer) return fail(answer.error());
-        auto content = agent::from_hex(answer->single().value_or(""));
+        auto content = node::from_hex(answer->single().value_or(""));
         if (!content) return fail("could not decode " + path);
         return std::move(*content);
     }
@@ -94,7 +94,7 @@ class SeededCopy {
 
     UpgradeHost& host_;
     const UpgradeRecord& record_;
-    commands::BlockingCluster cluster_;
+    operation::BlockingCluster cluster_;
 };
 
 }  // namespace
@@ -104,13 +104,13 @@ Result<bool> create_standby_copy(UpgradeHost& host) {
 
     const SystemClock clock;
     const auto method = host.record().method_of(*host.config().local);
-    commands::PlannedStep step{commands::PlannedStepKind::standbys,
-                               fmt::format("{} this node's own files", name_of(method))};
+    operation::PlannedStep step{operation::PlannedStepKind::standbys,
+                                fmt::format("{} this node's own files", name_of(method))};
     step.begin(clock.wall());
     auto seeded = SeededCopy{host}.create();
     if (!seeded) seeded.error().what += "; cloning the primary instead";
     step.end(seeded.map([] { return std::string{}; }), clock.wall());
-    commands::record_in_history(host.config(), host.record().operation, step);
+    operation::record_in_history(host.config(), host.record().operation, step);
 
     if (seeded) return true;
     return create_empty_copy(host).map([] { return false; });

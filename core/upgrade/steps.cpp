@@ -5,21 +5,21 @@
 namespace pgcm::upgrade {
 namespace {
 
-using Kind = commands::PlannedStepKind;
+using Kind = operation::PlannedStepKind;
 
-commands::PlannedStep hold_step() {
+operation::PlannedStep hold_step() {
     return {Kind::hold, "hold the agents of the standbys: no failover from here on"};
 }
 
-commands::PlannedStep stop_step(const NodeName& primary, int version) {
+operation::PlannedStep stop_step(const NodeName& primary, int version) {
     return {Kind::stop, fmt::format("stop PostgreSQL {} on {}", version, primary.str()), primary};
 }
 
-commands::PlannedStep start_step(const NodeName& primary, int version) {
+operation::PlannedStep start_step(const NodeName& primary, int version) {
     return {Kind::start, fmt::format("start PostgreSQL {} on {}", version, primary.str()), primary};
 }
 
-commands::PlannedStep release_step() {
+operation::PlannedStep release_step() {
     return {Kind::release, "release the agents: failover is on again"};
 }
 

@@ -4,7 +4,7 @@
 
 namespace pgcm::upgrade {
 
-using PlannedSteps = std::vector<commands::PlannedStep>;
+using PlannedSteps = std::vector<operation::PlannedStep>;
 
 PlannedSteps upgrade_steps(const NodeName& primary, int old_version, int new_version);
 PlannedSteps rollback_steps(const NodeName& primary, int old_version, int new_version);

@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "agent/workers.hpp"
-#include "commands/planned/store.hpp"
+#include "node/workers.hpp"
+#include "operation/store.hpp"
 #include "os/files.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/node_check.hpp"
@@ -88,7 +88,7 @@ class OrderHandler {
     }
 
     Result<void> begin(bool coordinates) {
-        const auto operation = commands::parse_operation(order_.at("operation").get<std::string>()).value();
+        const auto operation = operation::parse_operation(order_.at("operation").get<std::string>()).value();
         const auto coordinator = NodeName::make(order_.at("coordinator").get<std::string>()).value();
         if (is_worker_needed(config_.state_dir)) {
             if (record_ && record_->operation.id == operation.id) return {};
@@ -102,13 +102,13 @@ class OrderHandler {
         record->is_committed = record->is_released = record->goes_back = record->has_ended = false;
 
         // The marker comes first: without a record the worker just removes it, but nothing would remove a record.
-        const auto marker = agent::UpgradeMarkers{config_.state_dir}.running;
+        const auto marker = node::upgrade_marker(config_.state_dir);
         const auto lock = FileLock::take(config_.state_dir + "/upgrade.lock", "upgrade");
         if (!lock) return fail(lock.error());
         auto done = write_request(config_.state_dir, std::nullopt).and_then([&] { return write_file(marker, ""); });
         if (done && coordinates) {
-            commands::BlockingCluster cluster{config_};
-            done = commands::submit_operation(cluster, coordinator, operation);
+            operation::BlockingCluster cluster{config_};
+            done = operation::submit_operation(cluster, coordinator, operation);
         }
         if (done) done = store_record(config_.state_dir, *record);
         if (!done) (void)remove_file(marker);
@@ -146,7 +146,7 @@ Result<void> work_on_upgrade(const config::Config& config) {
     auto record = load_record(config.state_dir);
     if (!record) return fail(record.error());
     // A record of an operation that has ended is left from before an order that was interrupted.
-    if (!*record || (*record)->has_ended) return remove_file(agent::UpgradeMarkers{config.state_dir}.running);
+    if (!*record || (*record)->has_ended) return remove_file(node::upgrade_marker(config.state_dir));
 
     UpgradeHost host{config, std::move(**record)};
     return host.record().coordinator == config.local ? coordinate(host) : participate(host);

@@ -13,20 +13,20 @@ FIGURES = {
         ("monitor/host_watch.cpp", "login_patience", "login for {} s"),
         ("monitor/host_watch.cpp", "wal_segment", "Critical below {} MiB"),
         ("monitor/status_query.hpp", "shortest_agent_expiry", "Silent for {} s"),
-        ("agent/pooler/keeper.cpp", "pooler_alert_delay", "For {} s it was unreachable"),
+        ("node/pooler/keeper.cpp", "pooler_alert_delay", "For {} s it was unreachable"),
         ("server/rejoin/retry.cpp", "most_attempts", "a rejoin at most {} times"),
     ],
     "pgcm-demote.1": [("server/rejoin/rewind.cpp", "longest_checkpoint_factor", "may take {} times")],
     "pgcm-history.1": [
-        ("agent/journal_writer.cpp", "largest_journal", "At {} MiB"),
+        ("node/journal_writer.cpp", "largest_journal", "At {} MiB"),
         ("output/json_fields.cpp", "max_depth", "{} levels"),
         ("output/json_fields.cpp", "max_values", "{} values"),
         ("output/json_fields.cpp", "max_keys", "{} keys"),
     ],
     "pgcm-pooler.1": [
-        ("agent/pooler/keeper.cpp", "standby_repoint_delay", "do so after {} s"),
-        ("agent/pooler/keeper.cpp", "longest_pause", "at the latest {} s"),
-        ("agent/pooler/keeper.cpp", "abandoned_pause_timeout", "within about {} s"),
+        ("node/pooler/keeper.cpp", "standby_repoint_delay", "do so after {} s"),
+        ("node/pooler/keeper.cpp", "longest_pause", "at the latest {} s"),
+        ("node/pooler/keeper.cpp", "abandoned_pause_timeout", "within about {} s"),
         ("upgrade/coordinator.cpp", "longest_upgrade_pause", "{} s in an upgrade"),
     ],
     "pgcm-serve.1": [
@@ -53,7 +53,7 @@ FIGURES = {
     ],
     "pgcm-watch.1": [
         ("agent/alert_filter.hpp", "grace_period", "only if it lasts {} s"),
-        ("agent/hooks.cpp", "longest_queue", "If {} events are waiting"),
+        ("node/hooks.cpp", "longest_queue", "If {} events are waiting"),
     ],
     "pgcm.toml.5": [("failover/crash_recovery.cpp", "short_recovery_bytes", "more than {}MB of WAL")],
 }

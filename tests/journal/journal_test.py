@@ -14,7 +14,7 @@ import unittest
 PGCM = os.environ.get("PGCM") or sys.exit("set PGCM to the binary")
 SAMPLE = pathlib.Path(__file__).resolve().parents[1] / "golden/report/record.json"
 BEGIN = datetime.datetime(2026, 11, 1)
-LARGEST = 16 << 20  # of core/agent/journal_writer.cpp
+LARGEST = 16 << 20  # of core/node/journal_writer.cpp
 MEMORY = 192 << 20  # of address space, the program's own and its libraries' 40 MB included
 
 

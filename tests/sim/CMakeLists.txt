@@ -10,6 +10,12 @@ target_link_libraries(sim PRIVATE sim_worlds)
 add_dependencies(tests_default sim)
 add_dependencies(tests_random sim)
 
+# The state machines of a major upgrade, on hosts that lose their workers and their power.
+pgcm_gtest_program(sim_upgrade upgrade/hosts.cpp upgrade/coordinator.cpp upgrade/participant.cpp upgrade/upgrade_test.cpp)
+target_link_libraries(sim_upgrade PRIVATE pgcm_upgrade)
+target_include_directories(sim_upgrade PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+pgcm_test(sim_upgrade GROUP default QUICK TIMEOUT 600 COMMAND sim_upgrade)
+
 function(pgcm_sim_test name group)
     pgcm_test(sim_${name} GROUP ${group} TIMEOUT 900 COMMAND ${ARGN} --jobs 2 PROPERTIES PROCESSORS 2)
 endfunction()

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "agent/child_call.hpp"
-#include "agent/reload.hpp"
+#include "node/child_call.hpp"
+#include "node/reload.hpp"
 #include "os/files.hpp"
 #include "server/local_server.hpp"
 
@@ -38,13 +38,13 @@ Result<std::string> read_hba_text(const std::string& file) {
 }
 
 // Returns the line number of the first entry.
-Result<std::string> write_cluster_hba(const std::string& file, const ClusterHba& block) {
+Result<std::string> write_cluster_hba(const std::string& file, const node::ClusterHba& block) {
     auto text = read_hba_text(file);
-    const auto place = text.and_then(find_cluster_hba);
+    const auto place = text.and_then(node::find_cluster_hba);
     if (!place) return fail(place.error());
 
     if (place->block != block) {
-        text->replace(place->begin, place->size, format_cluster_hba(block));
+        text->replace(place->begin, place->size, node::format_cluster_hba(block));
         if (auto written = write_file(file, *text); !written) return fail(written.error());
     }
     return std::to_string(std::ranges::count(text->substr(0, place->begin), '\n') + 3);
@@ -53,28 +53,28 @@ Result<std::string> write_cluster_hba(const std::string& file, const ClusterHba&
 // Returns an empty text if there was nothing to restore.
 Result<std::string> restore_cluster_hba(const std::string& undo_path) {
     if (!exists(undo_path).value_or(false)) return "";
-    const auto saved = read_hba_text(undo_path).map(unpack);
+    const auto saved = read_hba_text(undo_path).map(node::unpack);
     if (!saved) return fail(saved.error());
     if (saved->size() != 3) return fail("could not parse " + undo_path, "delete that file");
-    return write_cluster_hba(saved->at(0), {parse_version(saved->at(1)), saved->at(2)});
+    return write_cluster_hba(saved->at(0), {node::parse_version(saved->at(1)), saved->at(2)});
 }
 
 }  // namespace
 
-asio::awaitable<Result<ClusterHba>> LocalHba::read() {
+asio::awaitable<Result<node::ClusterHba>> LocalHba::read() {
     const auto setting = co_await superuser_.query("SHOW hba_file");
     if (!setting) co_return fail(setting.error());
     file_ = setting->single().value_or("");
 
     const auto read_block = [file = file_] {
-        return read_hba_text(file).and_then(find_cluster_hba).map([](const ClusterHbaPlace& place) {
-            return pack({std::to_string(place.block.version), place.block.entries});
+        return read_hba_text(file).and_then(node::find_cluster_hba).map([](const node::ClusterHbaPlace& place) {
+            return node::pack({std::to_string(place.block.version), place.block.entries});
         });
     };
-    const auto output = co_await call_in_child(config_.server.run_as, read_block);
+    const auto output = co_await node::call_in_child(config_.server.run_as, read_block);
     if (!output) co_return fail(output.error());
-    const auto fields = unpack(*output);
-    co_return ClusterHba{parse_version(fields.at(0)), fields.at(1)};
+    const auto fields = node::unpack(*output);
+    co_return node::ClusterHba{node::parse_version(fields.at(0)), fields.at(1)};
 }
 
 LocalHba::Task LocalHba::try_entries(std::string entries, std::int64_t added) {
@@ -83,12 +83,12 @@ LocalHba::Task LocalHba::try_entries(std::string entries, std::int64_t added) {
     if (!old) co_return fail(old.error());
 
     const auto write = [file = file_, undo = undo_path(), before = *old, entries] {
-        return write_file(undo, pack({file, std::to_string(before.version), before.entries})).and_then([&] {
+        return write_file(undo, node::pack({file, std::to_string(before.version), before.entries})).and_then([&] {
             return write_cluster_hba(file, {before.version, entries});
         });
     };
     may_have_undo_ = true;
-    const auto first_line = co_await call_in_child(config_.server.run_as, write);
+    const auto first_line = co_await node::call_in_child(config_.server.run_as, write);
     if (!first_line) co_return fail(first_line.error());
 
     auto done = co_await validate(std::stoll(*first_line), added);
@@ -115,9 +115,9 @@ LocalHba::Task LocalHba::validate(std::int64_t first_line, std::int64_t added) {
 
 LocalHba::Task LocalHba::confirm(std::int64_t version) {
     if (!unconfirmed_) co_return fail("the change of pg_hba.conf was already rolled back");
-    const ClusterHba block{version, *unconfirmed_};
+    const node::ClusterHba block{version, *unconfirmed_};
     const auto write = [file = file_, block] { return write_cluster_hba(file, block); };
-    const auto written = co_await call_in_child(config_.server.run_as, write);
+    const auto written = co_await node::call_in_child(config_.server.run_as, write);
     if (!written) co_return fail(written.error());
     co_return co_await discard_undo();
 }
@@ -127,7 +127,7 @@ LocalHba::Task LocalHba::roll_back() {
     if (!may_have_undo_) co_return Result<void>{};
 
     const auto restore = [undo = undo_path()] { return restore_cluster_hba(undo); };
-    const auto restored = co_await call_in_child(config_.server.run_as, restore);
+    const auto restored = co_await node::call_in_child(config_.server.run_as, restore);
     if (!restored) co_return fail(restored.error());
     may_have_undo_ = !restored->empty();
     if (!may_have_undo_) co_return Result<void>{};
@@ -139,7 +139,7 @@ LocalHba::Task LocalHba::roll_back() {
 
 LocalHba::Task LocalHba::discard_undo() {
     const auto discard = [undo = undo_path()] { return remove_file(undo).map([] { return std::string{}; }); };
-    const auto discarded = co_await call_in_child(config_.server.run_as, discard);
+    const auto discarded = co_await node::call_in_child(config_.server.run_as, discard);
     if (!discarded) co_return fail(discarded.error());
     may_have_undo_ = false;
     co_return Result<void>{};
@@ -151,7 +151,7 @@ LocalHba::Task LocalHba::catch_up() {
     if (!table) co_return fail(table.error());
     if (table->rows.empty()) co_return fail("the table pgcm.hba is empty", "on the primary: sudo pgcm init");
     const auto& row = table->rows.front();
-    const ClusterHba stored{parse_version(row.at(0).value_or("")), row.at(1).value_or("")};
+    const node::ClusterHba stored{node::parse_version(row.at(0).value_or("")), row.at(1).value_or("")};
 
     const auto in_file = co_await read();
     if (!in_file) co_return fail(in_file.error());
@@ -172,7 +172,7 @@ LocalHba::Task LocalHba::catch_up() {
 }
 
 LocalHba::Task LocalHba::reload() {
-    return reload_and_wait(session_, "the local server", config_.command_timeout);
+    return node::reload_and_wait(session_, "the local server", config_.command_timeout);
 }
 
 }  // namespace pgcm::agent

@@ -1,8 +1,8 @@
 #pragma once
 // Changes the cluster entries in the local pg_hba.conf. The server can validate only the file that is in place, and
 // would not start with an invalid one, so the previous entries stay in the state directory until a change is confirmed.
-#include "agent/admin/cluster_hba.hpp"
-#include "agent/admin/superuser.hpp"
+#include "node/admin/cluster_hba.hpp"
+#include "node/admin/superuser.hpp"
 
 namespace pgcm::agent {
 
@@ -11,7 +11,7 @@ class LocalHba {
     using Task = boost::asio::awaitable<Result<void>>;
 
     // `session` is one of pgcm's role, which can reload the server even when the superuser is locked out.
-    LocalHba(const config::Config& config, LocalSuperuser& superuser, postgres::Session& session)
+    LocalHba(const config::Config& config, node::LocalSuperuser& superuser, postgres::Session& session)
         : config_(config), superuser_(superuser), session_(session) {}
 
     // Writes, validates and loads the entries. `added` is the number of a new one, which must be able to match, or 0.
@@ -24,14 +24,14 @@ class LocalHba {
     Task catch_up();
 
   private:
-    boost::asio::awaitable<Result<ClusterHba>> read();
+    boost::asio::awaitable<Result<node::ClusterHba>> read();
     Task validate(std::int64_t first_line, std::int64_t added);
     Task reload();
     Task discard_undo();
     std::string undo_path() const { return config_.state_dir + "/hba.undo"; }
 
     const config::Config& config_;
-    LocalSuperuser& superuser_;
+    node::LocalSuperuser& superuser_;
     postgres::Session& session_;
     std::string file_;
     std::optional<std::string> unconfirmed_;  // entries that passed the validation

@@ -6,10 +6,10 @@
 #include <boost/asio/this_coro.hpp>
 #include <span>
 
-#include "agent/admin/key.hpp"
-#include "agent/cipher.hpp"
-#include "agent/journal_timeline.hpp"
-#include "agent/reload.hpp"
+#include "node/admin/key.hpp"
+#include "node/cipher.hpp"
+#include "node/journal_timeline.hpp"
+#include "node/reload.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/test_start.hpp"
 #include "server/local_server.hpp"
@@ -32,8 +32,8 @@ SELECT unnest(ARRAY[current_setting('data_directory'), current_setting('log_dire
 }  // namespace
 
 AdminService::AdminService(const asio::any_io_executor& executor, const config::Config& config,
-                           postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, Log& log,
-                           WorkerLauncher* workers)
+                           postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, node::Log& log,
+                           node::WorkerLauncher* workers)
     : config_(config),
       resolver_(resolver),
       session_(session),
@@ -52,13 +52,14 @@ std::string AdminService::with_status_columns(const std::string& sql) const {
     return fmt::format(
         "SELECT *, EXISTS ({}), (SELECT max(version) FROM pgcm.hba),"
         " (SELECT max(version) FROM pgcm.deferred_settings d WHERE d.node = {}), pg_is_in_recovery() FROM ({}) other",
-        oldest_session_sql(admin_client_session), postgres::Session::quote_literal(config_.local->str()), sql);
+        node::oldest_session_sql(node::admin_client_session), postgres::Session::quote_literal(config_.local->str()),
+        sql);
 }
 
 void AdminService::read_status(const postgres::Table& result) {
     const auto columns = std::span{result.rows.at(0)}.last(4);
     client_waits_ = columns[0] == "t";
-    const Status status{parse_version(columns[1].value_or("")), parse_version(columns[2].value_or("")),
+    const Status status{node::parse_version(columns[1].value_or("")), node::parse_version(columns[2].value_or("")),
                         columns[3] == "t"};
     if (std::exchange(status_, status) != status) recheck();
 }
@@ -84,7 +85,7 @@ asio::awaitable<bool> AdminService::serve(milliseconds duration) {
         const auto idle = clock_.now() - last_request_at_;
         if (!exchanged || !channel_.has_peer() || idle > admin_idle_timeout) break;
 
-        const milliseconds interval = idle < 5s ? admin_poll_interval : 5 * admin_poll_interval;
+        const milliseconds interval = idle < 5s ? node::admin_poll_interval : 5 * node::admin_poll_interval;
         if (auto request = channel_.receive())
             co_await answer(std::move(*request));
         else
@@ -99,36 +100,37 @@ asio::awaitable<bool> AdminService::serve(milliseconds duration) {
 }
 
 asio::awaitable<void> AdminService::accept_client() {
-    const auto read_key = [state_dir = config_.state_dir] { return read_admin_key(state_dir); };
-    const auto key = co_await call_in_child(config_.server.run_as, read_key);
+    const auto read_key = [state_dir = config_.state_dir] { return node::read_admin_key(state_dir); };
+    const auto key = co_await node::call_in_child(config_.server.run_as, read_key);
     key_ = key.value_or("");
 
     auto conninfo = config_.reach(*config_.find(*config_.local));
-    const auto opened = co_await channel_.open(std::move(conninfo), admin_agent_session);
+    const auto opened = co_await channel_.open(std::move(conninfo), node::admin_agent_session);
     if (!opened) {
         warn("answer a command", opened.error());
         co_return;
     }
     last_request_at_ = clock_.now();
-    last_message_ = random_secret();
+    last_message_ = node::random_secret();
     channel_.send(last_message_);
 }
 
 asio::awaitable<void> AdminService::answer(std::string encrypted) {
-    const auto request = decrypt(request_purpose(*config_.local, last_message_), key_, encrypted);
+    const auto request = node::decrypt(node::request_purpose(*config_.local, last_message_), key_, encrypted);
     if (key_.empty() || !request) {
-        warn("authenticate a command", fail("its key does not match " + admin_key_path(config_.state_dir)).value());
+        warn("authenticate a command",
+             fail("its key does not match " + node::admin_key_path(config_.state_dir)).value());
         channel_.send("");
         co_return;
     }
 
     Result<std::string> result;
     if (const auto trusted = co_await check_key_is_private(); trusted)
-        result = co_await execute(unpack(*request));
+        result = co_await execute(node::unpack(*request));
     else
         result = fail(trusted.error());
     last_request_at_ = clock_.now();
-    last_message_ = encrypt(reply_purpose(encrypted), key_, pack_result(result));
+    last_message_ = node::encrypt(node::reply_purpose(encrypted), key_, node::pack_result(result));
     channel_.send(last_message_);
 }
 
@@ -137,7 +139,8 @@ asio::awaitable<Result<void>> AdminService::check_key_is_private() {
     const auto directories = co_await superuser_.query(std::move(sql));
     if (!directories) co_return fail(directories.error());
 
-    const auto check = [path = admin_key_path(config_.state_dir), rows = directories->rows]() -> Result<std::string> {
+    const auto check = [path = node::admin_key_path(config_.state_dir),
+                        rows = directories->rows]() -> Result<std::string> {
         for (const auto& row : rows) {
             const auto directory = row.at(0).value_or("");
             if (directory == "/" ||
@@ -148,30 +151,30 @@ asio::awaitable<Result<void>> AdminService::check_key_is_private() {
         }
         return "";
     };
-    const auto checked = co_await call_in_child(config_.server.run_as, check);
+    const auto checked = co_await node::call_in_child(config_.server.run_as, check);
     if (!checked) co_return fail(checked.error());
     co_return Result<void>{};
 }
 
-asio::awaitable<Result<std::string>> AdminService::execute(Fields request) {
+asio::awaitable<Result<std::string>> AdminService::execute(node::Fields request) {
     request.resize(std::max<std::size_t>(request.size(), 3));
     const auto operation = request.front();
     request.erase(request.begin());
     if (operation == "query") co_return co_await first_row(request[0]);
     if (operation == "test_logins") co_return co_await test_logins(request);
     if (operation == "test_start") co_return co_await test_start(request);
-    if (operation == "timeline") co_return co_await packed_timeline(config_.state_dir, parse_time(request[0]));
+    if (operation == "timeline") co_return co_await node::packed_timeline(config_.state_dir, parse_time(request[0]));
     if (operation == "upgrade" && workers_ != nullptr) co_return co_await workers_->run_upgrade_order(request[0]);
 
     Result<void> done;
     if (operation == "hello")
-        log_.say(Level::info, "admin", "accepted the admin key of a command", {{"by", request[0]}});
+        log_.say(node::Level::info, "admin", "accepted the admin key of a command", {{"by", request[0]}});
     else if (operation == "hba_catch_up")
         done = co_await hba_.catch_up();
     else if (operation == "hba_try")
-        done = co_await hba_.try_entries(request[0], parse_version(request[1]));
+        done = co_await hba_.try_entries(request[0], node::parse_version(request[1]));
     else if (operation == "hba_confirm")
-        done = co_await hba_.confirm(parse_version(request[0]));
+        done = co_await hba_.confirm(node::parse_version(request[0]));
     else if (operation == "hba_roll_back")
         done = co_await hba_.roll_back();
     else
@@ -184,16 +187,16 @@ asio::awaitable<Result<std::string>> AdminService::execute(Fields request) {
 asio::awaitable<Result<std::string>> AdminService::first_row(std::string sql) {
     const auto table = co_await superuser_.query(std::move(sql));
     if (!table) co_return fail(table.error());
-    Fields cells;
+    node::Fields cells;
     if (!table->rows.empty())
         for (const auto& cell : table->rows.front()) cells.push_back(cell ? "=" + *cell : "");
-    co_return pack(cells);
+    co_return node::pack(cells);
 }
 
 // Logs in to those nodes as the agent and as a standby would. Returns a field for each login: its error, or nothing.
-asio::awaitable<std::string> AdminService::test_logins(Fields nodes) {
+asio::awaitable<std::string> AdminService::test_logins(node::Fields nodes) {
     postgres::Session session(co_await asio::this_coro::executor, resolver_);
-    Fields errors;
+    node::Fields errors;
     for (const auto& node : config_.nodes) {
         if (std::ranges::count(nodes, node.name.str()) == 0) continue;
         std::vector<postgres::Conninfo> logins(1, config_.reach(node));
@@ -210,12 +213,12 @@ asio::awaitable<std::string> AdminService::test_logins(Fields nodes) {
                 errors.back() = postgres::to_error(opened.error(), "could not log in to " + node.name.str()).what;
         }
     }
-    co_return pack(errors);
+    co_return node::pack(errors);
 }
 
 // Each change is "NAME=VALUE", or "NAME" to reset it. Returns one field: why they would keep the server from starting,
 // or nothing. An error that the server has without them must not block other changes.
-asio::awaitable<Result<std::string>> AdminService::test_start(Fields changes) {
+asio::awaitable<Result<std::string>> AdminService::test_start(node::Fields changes) {
     server::SettingChanges parsed;
     for (const auto& change : changes) {
         const auto equals = change.find('=');
@@ -230,9 +233,9 @@ asio::awaitable<Result<std::string>> AdminService::test_start(Fields changes) {
         if (!error) return error;
         if (!error->empty() && server::test_start(server, state_dir).value_or("") == *error)
             return fail("it would not start without the change either: " + *error);
-        return pack({*error});
+        return node::pack({*error});
     };
-    co_return co_await call_in_child(config_.server.run_as, test);
+    co_return co_await node::call_in_child(config_.server.run_as, test);
 }
 
 asio::awaitable<void> AdminService::catch_up() {
@@ -253,12 +256,12 @@ asio::awaitable<Result<void>> AdminService::apply_deferred_settings() {
     const auto read_version = [path] {
         return pgcm::read_file(path).map([](const std::optional<std::string>& text) { return text.value_or(""); });
     };
-    const auto applied = co_await call_in_child(config_.server.run_as, read_version);
+    const auto applied = co_await node::call_in_child(config_.server.run_as, read_version);
     if (!applied) co_return fail(applied.error());
 
     auto sql = fmt::format(
         "SELECT version, name, statement FROM pgcm.deferred_settings WHERE node = {} AND version > {} ORDER BY 1 DESC",
-        postgres::Session::quote_literal(config_.local->str()), parse_version(*applied));
+        postgres::Session::quote_literal(config_.local->str()), node::parse_version(*applied));
     const auto missed = co_await superuser_.query(std::move(sql));
     if (!missed) co_return fail(missed.error());
     if (missed->rows.empty()) co_return Result<void>{};
@@ -268,23 +271,24 @@ asio::awaitable<Result<void>> AdminService::apply_deferred_settings() {
         const auto set = co_await superuser_.query(row.at(2).value_or(""));
         if (!set) all_set = fail(set.error());
     }
-    if (auto reloaded = co_await reload_and_wait(session_, "the local server", config_.command_timeout); !reloaded)
+    if (auto reloaded = co_await node::reload_and_wait(session_, "the local server", config_.command_timeout);
+        !reloaded)
         co_return reloaded;
     if (!all_set) co_return all_set;
 
     const auto write_version = [path, version = missed->single().value_or("")] {
         return write_file(path, version + "\n").map([] { return std::string{}; });
     };
-    const auto written = co_await call_in_child(config_.server.run_as, write_version);
+    const auto written = co_await node::call_in_child(config_.server.run_as, write_version);
     if (!written) co_return fail(written.error());
     for (const auto& row : missed->rows)
-        log_.say(Level::info, "admin", "applied a deferred change of " + row.at(1).value_or(""));
+        log_.say(node::Level::info, "admin", "applied a deferred change of " + row.at(1).value_or(""));
     co_return Result<void>{};
 }
 
 void AdminService::warn(std::string_view operation, const Error& error) {
     if (error.code == ErrorCode::interrupted || std::exchange(last_warning_, error.what) == error.what) return;
-    log_.say(Level::warning, "admin", fmt::format("could not {}: {}", operation, error.what));
+    log_.say(node::Level::warning, "admin", fmt::format("could not {}: {}", operation, error.what));
 }
 
 }  // namespace pgcm::agent

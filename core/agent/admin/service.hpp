@@ -1,11 +1,11 @@
 #pragma once
 // The agent's part of `pgcm settings`, `hba` and `upgrade`: does for a command with the admin key what pgcm's role must
 // not be able to do, and applies the changes that this node missed.
-#include "agent/admin/channel.hpp"
 #include "agent/admin/local_hba.hpp"
-#include "agent/child_call.hpp"
-#include "agent/log.hpp"
-#include "agent/workers.hpp"
+#include "node/admin/channel.hpp"
+#include "node/child_call.hpp"
+#include "node/log.hpp"
+#include "node/workers.hpp"
 
 namespace pgcm::agent {
 
@@ -16,8 +16,8 @@ class AdminService {
 
     // `session` is the caller's, in the database pgcm of the local server. The references outlive it.
     AdminService(const boost::asio::any_io_executor& executor, const config::Config& config,
-                 postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, Log& log,
-                 WorkerLauncher* workers);
+                 postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, node::Log& log,
+                 node::WorkerLauncher* workers);
 
     // Restores pg_hba.conf if the previous agent ended during a change. Needs no running server.
     Task<void> recover();
@@ -44,10 +44,10 @@ class AdminService {
     Task<void> accept_client();
     Task<void> answer(std::string encrypted);
     Task<Result<void>> check_key_is_private();
-    Task<Result<std::string>> execute(Fields request);
+    Task<Result<std::string>> execute(node::Fields request);
     Task<Result<std::string>> first_row(std::string sql);
-    Task<std::string> test_logins(Fields nodes);
-    Task<Result<std::string>> test_start(Fields changes);
+    Task<std::string> test_logins(node::Fields nodes);
+    Task<Result<std::string>> test_start(node::Fields changes);
     Task<void> catch_up();
     Task<Result<void>> apply_deferred_settings();
     void warn(std::string_view operation, const Error& error);
@@ -56,10 +56,10 @@ class AdminService {
     postgres::Resolver& resolver_;
     postgres::Session& session_;
     const Clock& clock_;
-    Log& log_;
-    WorkerLauncher* workers_;  // may be null
-    AdminChannel channel_;
-    LocalSuperuser superuser_;
+    node::Log& log_;
+    node::WorkerLauncher* workers_;  // may be null
+    node::AdminChannel channel_;
+    node::LocalSuperuser superuser_;
     LocalHba hba_;
     Status status_;
     std::optional<BootTime> retry_at_;  // of catch_up(); empty: there is nothing to do

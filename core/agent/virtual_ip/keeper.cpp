@@ -12,7 +12,7 @@ constexpr std::chrono::seconds address_check_period = 5s;
 
 }  // namespace
 
-VirtualIpKeeper::VirtualIpKeeper(const config::Config& config, const Clock& clock, Log& log)
+VirtualIpKeeper::VirtualIpKeeper(const config::Config& config, const Clock& clock, node::Log& log)
     : config_(config), clock_(clock), log_(log), address_(boost::asio::ip::make_address(config.network.virtual_ip)) {
     stop_passing_on_capabilities();  // to the server
     thread_ = std::thread{[this] { work(); }};
@@ -43,10 +43,10 @@ void VirtualIpKeeper::observe(const View& view) {
 
 void VirtualIpKeeper::log_changes(const Status& status) {
     if (status.is_assigned != logged_.is_assigned)
-        log_.say(Level::info, "virtual_ip",
+        log_.say(node::Level::info, "virtual_ip",
                  (status.is_assigned ? "this host has " : "this host no longer has ") + config_.network.virtual_ip);
     if (status.failure && (!logged_.failure || logged_.failure->what != status.failure->what))
-        log_.say(Level::warning, "virtual_ip", status.failure->what, {{"hint", status.failure->hint}});
+        log_.say(node::Level::warning, "virtual_ip", status.failure->what, {{"hint", status.failure->hint}});
     logged_ = status;
 }
 

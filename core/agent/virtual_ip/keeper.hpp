@@ -5,16 +5,16 @@
 #include <mutex>
 #include <thread>
 
-#include "agent/log.hpp"
 #include "agent/virtual_ip/claim.hpp"
 #include "config/config.hpp"
+#include "node/log.hpp"
 
 namespace pgcm::agent {
 
 class VirtualIpKeeper {
   public:
     // The references outlive it. The configuration has a virtual_ip.
-    VirtualIpKeeper(const config::Config& config, const Clock& clock, Log& log);
+    VirtualIpKeeper(const config::Config& config, const Clock& clock, node::Log& log);
     // Leaves the address to the next agent.
     ~VirtualIpKeeper();
     VirtualIpKeeper(const VirtualIpKeeper&) = delete;
@@ -38,7 +38,7 @@ class VirtualIpKeeper {
 
     const config::Config& config_;
     const Clock& clock_;
-    Log& log_;
+    node::Log& log_;
     const IpAddress address_;
     Status logged_;
     std::optional<NodeName> differing_node_;

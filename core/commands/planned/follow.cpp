@@ -19,7 +19,7 @@ class StepReporter {
   public:
     explicit StepReporter(Progress progress) : progress_(std::move(progress)) {}
 
-    bool report_changes(const PlannedOperation& operation) {
+    bool report_changes(const operation::PlannedOperation& operation) {
         reported_.resize(operation.steps.size());
         bool changed = false;
         for (std::size_t i = 0; i < operation.steps.size(); ++i) {
@@ -39,8 +39,8 @@ class StepReporter {
 };
 
 // Probes only when the last primary no longer answers as one.
-Result<StoredOperation> read_from_primary(BlockingCluster& cluster) {
-    const auto read = [&](const NodeName& primary) { return read_operation(cluster, primary); };
+Result<operation::StoredOperation> read_from_primary(operation::BlockingCluster& cluster) {
+    const auto read = [&](const NodeName& primary) { return operation::read_operation(cluster, primary); };
     if (auto stored = cluster.primary().and_then(read)) return stored;
     cluster.probe();
     return cluster.primary().and_then(read);
@@ -48,8 +48,8 @@ Result<StoredOperation> read_from_primary(BlockingCluster& cluster) {
 
 }  // namespace
 
-Result<PlannedOperation> follow_operation(BlockingCluster& cluster, const std::string& id,
-                                          const FollowOptions& options) {
+Result<operation::PlannedOperation> follow_operation(operation::BlockingCluster& cluster, const std::string& id,
+                                                     const FollowOptions& options) {
     const auto& clock = cluster.clock();
     const auto patience = options.patience > 0ms ? options.patience : 10 * cluster.config().command_timeout;
     const auto signalled = std::make_shared<bool>(false);
@@ -86,25 +86,26 @@ Result<PlannedOperation> follow_operation(BlockingCluster& cluster, const std::s
         "pgcm operation --wait; pgcm history");
 }
 
-Result<PlannedOperation> outcome_of(PlannedOperation operation) {
+Result<operation::PlannedOperation> outcome_of(operation::PlannedOperation operation) {
     if (operation.error) return fail(*operation.error);
-    if (operation.state != OperationState::cancelled) return operation;
+    if (operation.state != operation::OperationState::cancelled) return operation;
     return fail(ErrorCode::interrupted, operation.title + " was cancelled", "pgcm operation");
 }
 
-Result<PlannedOperation> run_operation(BlockingCluster& cluster, const PlannedOperation& operation,
-                                       const FollowOptions& options) {
+Result<operation::PlannedOperation> run_operation(operation::BlockingCluster& cluster,
+                                                  const operation::PlannedOperation& operation,
+                                                  const FollowOptions& options) {
     if (operation.steps.empty()) return operation;
     const auto submitted = cluster.primary().and_then(
-        [&](const NodeName& primary) { return submit_operation(cluster, primary, operation); });
+        [&](const NodeName& primary) { return operation::submit_operation(cluster, primary, operation); });
     if (!submitted) return fail(submitted.error());
     if (operation.not_before) return operation;
     return follow_operation(cluster, operation.id, options).and_then(outcome_of);
 }
 
-Result<PlannedOperation> cancel_operation(BlockingCluster& cluster, bool dry_run,
-                                          std::optional<OperationKind> only_kind) {
-    const auto cancel = [&](StoredOperation& operation) -> Result<void> {
+Result<operation::PlannedOperation> cancel_operation(operation::BlockingCluster& cluster, bool dry_run,
+                                                     std::optional<operation::OperationKind> only_kind) {
+    const auto cancel = [&](operation::StoredOperation& operation) -> Result<void> {
         if (!operation || !operation->is_active() || operation->kind != only_kind.value_or(operation->kind))
             return fail(ErrorCode::refused,
                         fmt::format("there is no {} to cancel", only_kind ? name_of(*only_kind) : "operation"),
@@ -112,14 +113,15 @@ Result<PlannedOperation> cancel_operation(BlockingCluster& cluster, bool dry_run
         if (operation->is_of_upgrade())
             return fail(ErrorCode::refused, operation->title + " cannot be cancelled", "pgcm upgrade --rollback");
         operation->is_cancelled = true;
-        if (!operation->has_begun()) operation->state = OperationState::cancelled;
+        if (!operation->has_begun()) operation->state = operation::OperationState::cancelled;
         return {};
     };
     cluster.probe();
     const auto primary = cluster.primary();
     if (!primary) return fail(primary.error());
 
-    auto operation = dry_run ? read_operation(cluster, *primary) : change_operation(cluster, *primary, cancel);
+    auto operation =
+        dry_run ? operation::read_operation(cluster, *primary) : operation::change_operation(cluster, *primary, cancel);
     if (!operation) return fail(operation.error());
     if (const auto possible = dry_run ? cancel(*operation) : Result<void>{}; !possible) return fail(possible.error());
     return **operation;

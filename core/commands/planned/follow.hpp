@@ -1,6 +1,6 @@
 #pragma once
 // The operator's side of a planned operation: submits it, reports its progress, and cancels it.
-#include "commands/planned/store.hpp"
+#include "operation/store.hpp"
 
 namespace pgcm::commands {
 
@@ -11,17 +11,18 @@ struct FollowOptions {
 };
 
 // Returns when the operation has ended in any way. Error: timeout, or it has disappeared.
-Result<PlannedOperation> follow_operation(BlockingCluster& cluster, const std::string& id,
-                                          const FollowOptions& options);
+Result<operation::PlannedOperation> follow_operation(operation::BlockingCluster& cluster, const std::string& id,
+                                                     const FollowOptions& options);
 // The error of an operation that has failed or was cancelled.
-Result<PlannedOperation> outcome_of(PlannedOperation operation);
+Result<operation::PlannedOperation> outcome_of(operation::PlannedOperation operation);
 
 // Submits it and waits for its end, unless it is scheduled for later.
-Result<PlannedOperation> run_operation(BlockingCluster& cluster, const PlannedOperation& operation,
-                                       const FollowOptions& options);
+Result<operation::PlannedOperation> run_operation(operation::BlockingCluster& cluster,
+                                                  const operation::PlannedOperation& operation,
+                                                  const FollowOptions& options);
 
 // Ends the active operation after its running step. Error: refused, if there is none or it cannot be cancelled.
-Result<PlannedOperation> cancel_operation(BlockingCluster& cluster, bool dry_run,
-                                          std::optional<OperationKind> only_kind = {});
+Result<operation::PlannedOperation> cancel_operation(operation::BlockingCluster& cluster, bool dry_run,
+                                                     std::optional<operation::OperationKind> only_kind = {});
 
 }  // namespace pgcm::commands

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "agent/pooler/pause.hpp"
 #include "commands/parameter.hpp"
 #include "failover/alerts.hpp"
 #include "failover/maintenance.hpp"
 #include "failover/manual_checks.hpp"
+#include "node/pooler/pause.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -23,7 +23,8 @@ struct PendingRestart {
     bool raises_limit = false, lowers_limit = false;
 };
 
-Result<PendingRestart> pending_restart_of(BlockingCluster& cluster, const NodeName& node, const Alerts& alerts) {
+Result<PendingRestart> pending_restart_of(operation::BlockingCluster& cluster, const NodeName& node,
+                                          const Alerts& alerts) {
     const auto settings = cluster.query(node, std::string{pending_settings_sql});
     if (!settings) return fail(settings.error());
 
@@ -43,22 +44,22 @@ Result<PendingRestart> pending_restart_of(BlockingCluster& cluster, const NodeNa
     return pending;
 }
 
-Result<NodeName> primary_that_can_operate(BlockingCluster& cluster) {
+Result<NodeName> primary_that_can_operate(operation::BlockingCluster& cluster) {
     cluster.probe();
-    return check_agents_can_operate(cluster).and_then([&] { return cluster.primary(); });
+    return operation::check_agents_can_operate(cluster).and_then([&] { return cluster.primary(); });
 }
 
-Result<void> check_poolers(BlockingCluster& cluster) {
-    return cluster.run(agent::check_poolers(cluster.config()));
+Result<void> check_poolers(operation::BlockingCluster& cluster) {
+    return cluster.run(node::check_poolers(cluster.config()));
 }
 
 // The preconditions of `pgcm switchover`.
-Result<void> check_switchover(const BlockingCluster& cluster, const std::optional<NodeName>& to) {
+Result<void> check_switchover(const operation::BlockingCluster& cluster, const std::optional<NodeName>& to) {
     return switch_over(cluster.config(), {.to = to, .dry_run = true}).map([](const CommandResult&) {});
 }
 
-PlannedStep switchover_step(const NodeName& from, const std::optional<NodeName>& to) {
-    return {PlannedStepKind::switchover,
+operation::PlannedStep switchover_step(const NodeName& from, const std::optional<NodeName>& to) {
+    return {operation::PlannedStepKind::switchover,
             fmt::format("switch over from {} to {}", from.str(), to ? to->str() : "the best standby"), from,
             to.value_or(NodeName{}).str()};
 }
@@ -87,7 +88,7 @@ Result<std::vector<NodeName>> standbys_to_restart(const View& view, const Policy
 
 }  // namespace
 
-Result<PlannedOperation> plan_rolling_restart(BlockingCluster& cluster, bool only_pending) {
+Result<operation::PlannedOperation> plan_rolling_restart(operation::BlockingCluster& cluster, bool only_pending) {
     const auto primary = primary_that_can_operate(cluster);
     if (!primary) return fail(primary.error());
     const auto& view = cluster.view();
@@ -96,7 +97,7 @@ Result<PlannedOperation> plan_rolling_restart(BlockingCluster& cluster, bool onl
     if (!nodes) return fail(nodes.error());
     nodes->push_back(*primary);
 
-    auto operation = new_operation(OperationKind::rolling_restart, "rolling restart");
+    auto operation = operation::new_operation(operation::OperationKind::rolling_restart, "rolling restart");
     const auto alerts = failover::assess(view, policy);
     for (const auto& node : *nodes) {
         const auto pending = pending_restart_of(cluster, node, alerts);
@@ -111,7 +112,7 @@ Result<PlannedOperation> plan_rolling_restart(BlockingCluster& cluster, bool onl
                 "no order of restarts fits these settings, of which some rise and some fall: " + pending->reasons,
                 "undo one of the changes, or make them with `pgcm settings --restart`");
 
-        PlannedStep step{PlannedStepKind::restart, "restart " + node.str(), node};
+        operation::PlannedStep step{operation::PlannedStepKind::restart, "restart " + node.str(), node};
         if (node == *primary) {
             if (auto usable = check_poolers(cluster); !usable) return fail(usable.error());
             step.what = "restart the primary " + node.str();
@@ -123,21 +124,23 @@ Result<PlannedOperation> plan_rolling_restart(BlockingCluster& cluster, bool onl
     return operation;
 }
 
-Result<PlannedOperation> plan_scheduled_switchover(BlockingCluster& cluster, const std::optional<NodeName>& to,
-                                                   WallTime at) {
+Result<operation::PlannedOperation> plan_scheduled_switchover(operation::BlockingCluster& cluster,
+                                                              const std::optional<NodeName>& to, WallTime at) {
     const auto primary = primary_that_can_operate(cluster);
     if (!primary) return fail(primary.error());
     if (auto possible = check_switchover(cluster, to); !possible) return fail(possible.error());
 
-    auto operation = new_operation(OperationKind::switchover, to ? "switchover to " + to->str() : "switchover");
+    auto operation = operation::new_operation(operation::OperationKind::switchover,
+                                              to ? "switchover to " + to->str() : "switchover");
     operation.not_before = at;
     operation.steps.push_back(switchover_step(*primary, to));
     return operation;
 }
 
-Result<PlannedOperation> plan_maintenance(BlockingCluster& cluster, const NodeName& node, const std::string& why) {
+Result<operation::PlannedOperation> plan_maintenance(operation::BlockingCluster& cluster, const NodeName& node,
+                                                     const std::string& why) {
     const auto& policy = cluster.config().policy;
-    auto operation = new_operation(OperationKind::maintenance, "pause " + node.str());
+    auto operation = operation::new_operation(operation::OperationKind::maintenance, "pause " + node.str());
     if (!policy.find(node)->maintenance.empty()) return operation;
 
     const auto primary = primary_that_can_operate(cluster);
@@ -151,7 +154,7 @@ Result<PlannedOperation> plan_maintenance(BlockingCluster& cluster, const NodeNa
         if (auto possible = check_switchover(cluster, {}); !possible) return fail(possible.error());
         operation.steps.push_back(switchover_step(node, {}));
     }
-    operation.steps.push_back({PlannedStepKind::maintenance,
+    operation.steps.push_back({operation::PlannedStepKind::maintenance,
                                "exclude " + node.str() + " from elections, synchronous commits and readers", node,
                                "by " + operation.by + (why.empty() ? "" : ": " + why)});
     return operation;

@@ -1,14 +1,15 @@
 #pragma once
 // Plans the steps of each operation. These functions probe the cluster and change nothing. Error: refused, with the
 // rule that speaks against the operation.
-#include "commands/planned/store.hpp"
+#include "operation/store.hpp"
 
 namespace pgcm::commands {
 
 // `only_pending`: of the servers with a changed setting or a replaced binary. It may have no steps then.
-Result<PlannedOperation> plan_rolling_restart(BlockingCluster& cluster, bool only_pending);
-Result<PlannedOperation> plan_scheduled_switchover(BlockingCluster& cluster, const std::optional<NodeName>& to,
-                                                   WallTime at);
-Result<PlannedOperation> plan_maintenance(BlockingCluster& cluster, const NodeName& node, const std::string& why);
+Result<operation::PlannedOperation> plan_rolling_restart(operation::BlockingCluster& cluster, bool only_pending);
+Result<operation::PlannedOperation> plan_scheduled_switchover(operation::BlockingCluster& cluster,
+                                                              const std::optional<NodeName>& to, WallTime at);
+Result<operation::PlannedOperation> plan_maintenance(operation::BlockingCluster& cluster, const NodeName& node,
+                                                     const std::string& why);
 
 }  // namespace pgcm::commands

@@ -2,14 +2,14 @@
 
 #include <fmt/format.h>
 
-#include "agent/workers.hpp"
-#include "commands/command_lock.hpp"
-#include "commands/planned/store.hpp"
-#include "commands/preconditions.hpp"
 #include "commands/restart.hpp"
 #include "config/load.hpp"
 #include "failover/manual_checks.hpp"
 #include "model/request_expiry.hpp"
+#include "node/workers.hpp"
+#include "operation/command_lock.hpp"
+#include "operation/preconditions.hpp"
+#include "operation/store.hpp"
 #include "os/files.hpp"
 #include "output/units.hpp"
 #include "postgres/protocol.hpp"
@@ -34,11 +34,11 @@ class OperationWorker {
         // An operation that begins at once is covered by the lock of its command.
         const auto& planned = cluster_.view().find(*primary)->planned;
         const bool begins_on_schedule = planned && planned->not_before && planned->step.empty();
-        CommandLock lock{config(), "scheduled operation", {}};
+        operation::CommandLock lock{config(), "scheduled operation", {}};
         if (begins_on_schedule && !lock.acquire()) return false;
 
-        auto stored =
-            change_operation(cluster_, *primary, [this](StoredOperation& found) { return begin_step(found); });
+        auto stored = operation::change_operation(
+            cluster_, *primary, [this](operation::StoredOperation& found) { return begin_step(found); });
         if (!stored) return fail(stored.error());
         auto& operation = *stored;
         auto* step = operation && operation->is_active() ? operation->current_step() : nullptr;
@@ -46,7 +46,7 @@ class OperationWorker {
 
         const auto outcome = execute(*step);
         step->end(outcome, cluster_.clock().wall());
-        record_in_history(config(), *operation, *step);
+        operation::record_in_history(config(), *operation, *step);
         const auto index = static_cast<std::size_t>(step - operation->steps.data());
         return end_step(*operation, index, outcome).map([&] { return outcome.has_value(); });
     }
@@ -67,61 +67,61 @@ class OperationWorker {
         return cluster_.query(primary, sql).map([](const postgres::Table& taken) { return taken.single() == "t"; });
     }
 
-    Result<void> begin_step(StoredOperation& operation) {
+    Result<void> begin_step(operation::StoredOperation& operation) {
         const auto now = cluster_.clock().wall();
         if (!operation || !operation->is_active() || now < operation->not_before.value_or(now)) return {};
         if (operation->is_of_upgrade()) return end_abandoned_upgrade(*operation);
 
         auto* step = operation->current_step();
         if (step == nullptr) {
-            operation->state = OperationState::done;
+            operation->state = operation::OperationState::done;
         } else if (step->state == StepState::running) {
             is_continued_ = true;  // its worker has died
         } else if (operation->is_cancelled) {
-            operation->state = OperationState::cancelled;
+            operation->state = operation::OperationState::cancelled;
         } else if (!operation->has_begun() && now > operation->not_before.value_or(now) + longest_delay) {
             const auto error = fail("no agent could begin it within " + output::duration(longest_delay));
             step->end(error, now);
             operation->fail_with(error.value());
-            record_in_history(config(), *operation, *step);
+            operation::record_in_history(config(), *operation, *step);
         } else {
-            if (step->kind == PlannedStepKind::restart) step->before = start_time_of(step->node);
+            if (step->kind == operation::PlannedStepKind::restart) step->before = start_time_of(step->node);
             step->begin(now);
         }
         return {};
     }
 
     // An upgrade has a worker of its own on the primary's host. Without it, another node has taken over.
-    Result<void> end_abandoned_upgrade(PlannedOperation& operation) const {
-        if (exists(agent::UpgradeMarkers{config().state_dir}.running).value_or(true))
+    Result<void> end_abandoned_upgrade(operation::PlannedOperation& operation) const {
+        if (exists(node::upgrade_marker(config().state_dir)).value_or(true))
             return fail(ErrorCode::busy, "an upgrade is in progress");
         operation.fail_with({ErrorCode::failed, operation.title + " was abandoned", "pgcm status; pgcm history"});
         return {};
     }
 
-    Result<void> end_step(const PlannedOperation& ours, std::size_t index, const Detail& outcome) {
-        const auto record = [&](StoredOperation& operation) -> Result<void> {
+    Result<void> end_step(const operation::PlannedOperation& ours, std::size_t index, const Detail& outcome) {
+        const auto record = [&](operation::StoredOperation& operation) -> Result<void> {
             const bool is_same = operation && operation->id == ours.id && operation->is_active();
             if (!is_same || operation->current_step() != &operation->steps.at(index)) return {};
             operation->steps[index] = ours.steps[index];
             if (!outcome) operation->fail_with(outcome.error());
-            if (outcome && operation->current_step() == nullptr) operation->state = OperationState::done;
+            if (outcome && operation->current_step() == nullptr) operation->state = operation::OperationState::done;
             return {};
         };
         const auto primary = find_primary();
         if (!primary) return fail(primary.error());
-        return change_operation(cluster_, *primary, record).map([](const StoredOperation&) {});
+        return operation::change_operation(cluster_, *primary, record).map([](const operation::StoredOperation&) {});
     }
 
-    Detail execute(const PlannedStep& step) {
+    Detail execute(const operation::PlannedStep& step) {
         if (config().find(step.node) == nullptr) return fail(step.node.str() + " is no longer a node of the cluster");
         wait_for_earlier_requests();
         const auto primary = cluster_.primary();
         if (!primary) return fail(primary.error());
 
-        if (step.kind == PlannedStepKind::restart) return restart(step);
-        if (step.kind == PlannedStepKind::switchover) return switch_over_from(step, *primary);
-        if (step.kind == PlannedStepKind::maintenance) return begin_maintenance(step);
+        if (step.kind == operation::PlannedStepKind::restart) return restart(step);
+        if (step.kind == operation::PlannedStepKind::switchover) return switch_over_from(step, *primary);
+        if (step.kind == operation::PlannedStepKind::maintenance) return begin_maintenance(step);
         return fail(fmt::format("the step {} does not belong to this operation", name_of(step.kind)));
     }
 
@@ -133,7 +133,7 @@ class OperationWorker {
             if (primary == nullptr) return false;
             const auto& request = primary->rebuild;
             const bool is_restarting = request && request->restarts && stands(*request, view);
-            return !is_restarting && check_no_switchover(view).has_value();
+            return !is_restarting && operation::check_no_switchover(view).has_value();
         });
     }
 
@@ -159,7 +159,7 @@ class OperationWorker {
                     "pgcm status; on its host: pgcm history");
     }
 
-    Detail restart(const PlannedStep& step) {
+    Detail restart(const operation::PlannedStep& step) {
         // The node's agent may have just taken the earlier worker's request, and be about to stop the server.
         if (is_continued_)
             cluster_.wait_until(stop_delay, [&](const View&) { return start_time_of(step.node) != step.before; });
@@ -176,7 +176,7 @@ class OperationWorker {
         return done.map([] { return std::string{}; });
     }
 
-    Detail switch_over_from(const PlannedStep& step, const NodeName& primary) {
+    Detail switch_over_from(const operation::PlannedStep& step, const NodeName& primary) {
         const auto to = NodeName::make(step.argument);
         if (primary != step.node) {
             if (to && primary != *to)
@@ -199,13 +199,13 @@ class OperationWorker {
         return cluster_.primary().value_or(NodeName{}).str() + " is the primary";
     }
 
-    Detail begin_maintenance(const PlannedStep& step) {
+    Detail begin_maintenance(const operation::PlannedStep& step) {
         const auto done = change_members(config(), {.alters = {{step.node, {"maintenance=" + step.argument}}}});
         return done.map(
             [&](const CommandResult&) { return "end it with: pgcm resume " + shell_quoted(step.node.str()); });
     }
 
-    BlockingCluster cluster_;
+    operation::BlockingCluster cluster_;
     bool is_continued_ = false;
 };
 

@@ -18,7 +18,7 @@ struct SourceAddresses : testing::Test {
         return with_source_addresses("rules", {"10.1.0.1"}, config, key);
     }
     // Of a status message in the name of that node's agent.
-    NodeHosts authentic(const std::string& message, std::size_t node = 0) const {
+    node::NodeHosts authentic(const std::string& message, std::size_t node = 0) const {
         View view;
         auto& server = view.nodes.emplace_back();
         server.reach = Reach::accepting;
@@ -28,11 +28,11 @@ struct SourceAddresses : testing::Test {
 };
 
 TEST_F(SourceAddresses, count_only_with_the_signature_of_their_node_and_list) {
-    EXPECT_EQ(authentic(signed_with("key")), (NodeHosts{{"p1", "10.1.0.1"}}));
-    EXPECT_EQ(authentic(signed_with("")), NodeHosts{});
-    EXPECT_EQ(authentic(signed_with("guessed")), NodeHosts{});
-    EXPECT_EQ(authentic(signed_with("key"), 1), NodeHosts{});
-    EXPECT_EQ(authentic(boost::replace_all_copy(signed_with("key"), "10.1.0.1", "192.0.2.1")), NodeHosts{});
+    EXPECT_EQ(authentic(signed_with("key")), (node::NodeHosts{{"p1", "10.1.0.1"}}));
+    EXPECT_EQ(authentic(signed_with("")), node::NodeHosts{});
+    EXPECT_EQ(authentic(signed_with("guessed")), node::NodeHosts{});
+    EXPECT_EQ(authentic(signed_with("key"), 1), node::NodeHosts{});
+    EXPECT_EQ(authentic(boost::replace_all_copy(signed_with("key"), "10.1.0.1", "192.0.2.1")), node::NodeHosts{});
 }
 
 }  // namespace

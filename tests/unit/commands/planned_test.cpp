@@ -17,15 +17,18 @@ NodeName named(std::string_view text) {
 }
 
 struct Record : testing::Test {
-    PlannedOperation operation{.kind = OperationKind::rolling_restart,
-                               .title = "rolling restart",
-                               .steps = {{PlannedStepKind::restart, "restart b", named("b")},
-                                         {PlannedStepKind::switchover, "switch over", named("a"), "b"}},
-                               .id = "id",
-                               .by = "alice"};
+    operation::PlannedOperation operation{
+        .kind = operation::OperationKind::rolling_restart,
+        .title = "rolling restart",
+        .steps = {{operation::PlannedStepKind::restart, "restart b", named("b")},
+                  {operation::PlannedStepKind::switchover, "switch over", named("a"), "b"}},
+        .id = "id",
+        .by = "alice"};
 
-    PlannedStep& first() { return operation.steps[0]; }
-    std::optional<PlannedSummary> summary() const { return postgres::parse_planned(operation_text(operation)); }
+    operation::PlannedStep& first() { return operation.steps[0]; }
+    std::optional<PlannedSummary> summary() const {
+        return postgres::parse_planned(operation::operation_text(operation));
+    }
 };
 
 TEST_F(Record, goes_through_its_steps) {
@@ -71,14 +74,14 @@ TEST_F(Record, reads_and_writes_the_first_schema) {
         R"("not_before":null,"cancelled":true,"error":{"code":"timeout","what":"late","hint":"retry"},"steps":[)"
         R"({"name":"switchover","what":"w","node":"a","argument":"b","state":"running","began":null,"took_ms":7,)"
         R"("detail":"d","before":"x"}]})";
-    const auto read = parse_operation(text).value();
-    EXPECT_EQ(read.state, OperationState::failed);
+    const auto read = operation::parse_operation(text).value();
+    EXPECT_EQ(read.state, operation::OperationState::failed);
     EXPECT_TRUE(read.is_cancelled);
     EXPECT_EQ(read.error.value().code, ErrorCode::timeout);
     EXPECT_EQ(read.steps.at(0).argument, "b");
     EXPECT_EQ(read.steps.at(0).took, 7ms);
     EXPECT_EQ(read.steps.at(0).before, "x");
-    EXPECT_EQ(operation_text(read), text);
+    EXPECT_EQ(operation::operation_text(read), text);
 }
 
 TEST_F(Record, keeps_its_times_and_any_text_in_ascii) {
@@ -87,10 +90,10 @@ TEST_F(Record, keeps_its_times_and_any_text_in_ascii) {
     operation.by = "bad \xFF";
     first().node = {};
     first().begin(noon + 1s);
-    const auto text = operation_text(operation);
+    const auto text = operation::operation_text(operation);
     EXPECT_TRUE(std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; })) << text;
 
-    const auto read = parse_operation(text).value();
+    const auto read = operation::parse_operation(text).value();
     EXPECT_EQ(read.title, operation.title);
     EXPECT_EQ(read.by, "bad \xEF\xBF\xBD");
     EXPECT_EQ(read.not_before, noon);
@@ -99,21 +102,22 @@ TEST_F(Record, keeps_its_times_and_any_text_in_ascii) {
 }
 
 TEST_F(Record, that_is_cut_short_or_has_unknown_words_is_none) {
-    const auto text = operation_text(operation);
+    const auto text = operation::operation_text(operation);
     for (std::size_t size = 0; size < text.size(); ++size) {
-        EXPECT_FALSE(parse_operation(text.substr(0, size))) << size;
+        EXPECT_FALSE(operation::parse_operation(text.substr(0, size))) << size;
         EXPECT_FALSE(postgres::parse_planned(text.substr(0, size))) << size;
     }
     for (const std::string word : {"active", "rolling_restart", "restart", "planned", "steps", "cancelled"})
-        EXPECT_FALSE(parse_operation(std::string{text}.insert(text.find('"' + word + '"') + 1, "x"))) << word;
-    for (const auto* other : {"null", "[]", "{}", "7"}) EXPECT_FALSE(parse_operation(other)) << other;
+        EXPECT_FALSE(operation::parse_operation(std::string{text}.insert(text.find('"' + word + '"') + 1, "x")))
+            << word;
+    for (const auto* other : {"null", "[]", "{}", "7"}) EXPECT_FALSE(operation::parse_operation(other)) << other;
 }
 
 // Without its time, a scheduled switchover would begin at once.
 TEST_F(Record, with_an_unreadable_time_is_none) {
     operation.not_before = noon;
-    auto text = operation_text(operation);
-    EXPECT_FALSE(parse_operation(text.replace(text.find("2026"), 4, "soon")));
+    auto text = operation::operation_text(operation);
+    EXPECT_FALSE(operation::parse_operation(text.replace(text.find("2026"), 4, "soon")));
 }
 
 TEST_F(Record, is_shown_by_probes_while_it_is_active) {
@@ -131,20 +135,21 @@ TEST_F(Record, is_shown_by_probes_while_it_is_active) {
 }
 
 TEST(NewOperation, is_active_and_has_an_id_of_its_own) {
-    const auto operation = new_operation(OperationKind::maintenance, "pause b");
+    const auto operation = operation::new_operation(operation::OperationKind::maintenance, "pause b");
     EXPECT_TRUE(operation.is_active());
     EXPECT_FALSE(operation.has_begun());
     EXPECT_FALSE(operation.is_of_upgrade());
     EXPECT_FALSE(operation.by.empty());
-    EXPECT_NE(operation.id, new_operation(OperationKind::maintenance, "pause b").id);
-    for (const auto kind : {OperationKind::upgrade, OperationKind::rollback, OperationKind::finish_upgrade})
-        EXPECT_TRUE(new_operation(kind, "").is_of_upgrade());
+    EXPECT_NE(operation.id, operation::new_operation(operation::OperationKind::maintenance, "pause b").id);
+    for (const auto kind : {operation::OperationKind::upgrade, operation::OperationKind::rollback,
+                            operation::OperationKind::finish_upgrade})
+        EXPECT_TRUE(operation::new_operation(kind, "").is_of_upgrade());
 }
 
 // No server listens in the socket directory, and b is in maintenance.
 struct PlansOfAStoppedCluster : testing::Test {
     TemporaryFolder sockets;
-    BlockingCluster cluster{
+    operation::BlockingCluster cluster{
         config::parse("[cluster]\nname = 'x'\n" + node("a", 1) + node("b", 2) + "maintenance = 'disk'\n", "f").value()};
 
     std::string node(const std::string& name, int port) const {

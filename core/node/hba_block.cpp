@@ -1,0 +1,136 @@
+#include "node/hba_block.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/udp.hpp>
+#include <cctype>
+#include <sstream>
+
+namespace pgcm::node {
+namespace {
+
+namespace ip = boost::asio::ip;
+
+// What earlier releases wrote. It is replaced unless the operator has edited it.
+constexpr std::string_view unrestricted_hba_block =
+    "# pgcm: these lines stand first, because the first line that matches decides.\n"
+    "local  all          pgcm             scram-sha-256\n"
+    "host   all          pgcm             all  scram-sha-256\n"
+    "host   postgres     pgcm_join        all  scram-sha-256\n"
+    "host   replication  replicator       all  scram-sha-256\n"
+    "host   pgcm         replicator       all  scram-sha-256";
+
+// A node's name as one word of a comment. A backslash at its end would continue the comment on the next line.
+std::string hba_label(std::string node) {
+    std::ranges::replace_if(
+        node, [](unsigned char c) { return std::isalnum(c) == 0 && c != '-' && c != '.'; }, '_');
+    return node;
+}
+
+std::string without_zone(const ip::address& address) {
+    const auto text = address.to_string();
+    return text.substr(0, text.find('%'));
+}
+
+// Pairs of a label and an address in CIDR notation.
+NodeHosts entries_in_block(const std::string& block) {
+    NodeHosts entries;
+    std::istringstream lines{block};
+    for (std::string line; std::getline(lines, line);) {
+        std::string type, database, role, address, method, comment, label;
+        std::istringstream{line} >> type >> database >> role >> address >> method >> comment >> label;
+        if (type.starts_with("host") && role == "pgcm" && comment == "#") entries.emplace(label, address);
+    }
+    return entries;
+}
+
+// Host names are resolved here: in pg_hba.conf they would cost every client's login a reverse lookup.
+NodeHosts wanted_hba_entries(const HbaBlock& block, const NodeHosts& old_entries) {
+    auto hosts = block.hosts;
+    for (const auto& address : source_addresses_towards(block.hosts)) hosts.emplace(block.local_node, address);
+
+    NodeHosts entries;
+    std::set<std::string> unresolved;
+    for (const auto& [node, host] : hosts) {
+        const auto addresses = ip_addresses_of(host);
+        if (addresses.empty()) unresolved.insert(hba_label(node));
+        for (const auto& address : addresses)
+            entries.emplace(hba_label(node), address + (address.find(':') == std::string::npos ? "/32" : "/128"));
+    }
+    for (const auto& entry : old_entries)
+        if (block.keeps_old_entries || unresolved.contains(entry.first)) entries.insert(entry);
+    return entries;
+}
+
+std::string format_hba_block(const HbaBlock& block, const std::string& old_block) {
+    const auto entry = [](std::string_view type, std::string_view database, std::string_view role,
+                          std::string_view address) {
+        return fmt::format("{:<8}{:<18}{:<12}{:<19} scram-sha-256", type, database, role, address);
+    };
+    const std::string_view type = block.requires_tls ? "hostssl" : "host";
+
+    auto text = fmt::format("{}: the agent rewrites this block. Add your own entries below it.\n{}\n", hba_begin_marker,
+                            entry("local", "all", "pgcm", ""));
+    for (const auto& [label, address] : wanted_hba_entries(block, entries_in_block(old_block))) {
+        text += fmt::format("{}  # {}\n", entry(type, "all", "pgcm", address), label);
+        // A host that `pgcm recover` dropped may log in to learn of that, but must not stream.
+        if (label.starts_with("lost-host.")) continue;
+        text += fmt::format("{}  # {}\n", entry(type, "replication,pgcm", "replicator", address), label);
+    }
+    if (block.invitation_is_valid)
+        text += entry(type, "pgcm", "pgcm_join", "all") + "  # until the invitation expires\n";
+    return text + std::string{hba_end_marker};
+}
+
+}  // namespace
+
+std::set<std::string> ip_addresses_of(const std::string& host) {
+    boost::system::error_code error;
+    if (const auto literal = ip::make_address(host, error); !error) return {without_zone(literal)};
+
+    boost::asio::io_context io;
+    std::set<std::string> addresses;
+    for (const auto& entry : ip::udp::resolver{io}.resolve(host, "", error))
+        addresses.insert(without_zone(entry.endpoint().address()));
+    return addresses;
+}
+
+std::set<std::string> source_addresses_towards(const NodeHosts& hosts) {
+    constexpr std::uint16_t postgres_port = 5432;
+    boost::asio::io_context io;
+    std::set<std::string> sources;
+    for (const auto& [node, host] : hosts) {
+        for (const auto& address : ip_addresses_of(host)) {
+            boost::system::error_code error;
+            ip::udp::socket socket{io};
+            socket.connect({ip::make_address(address), postgres_port}, error);  // only selects a route
+            if (error) continue;
+            if (const auto source = socket.local_endpoint(error); !error)
+                sources.insert(without_zone(source.address()));
+        }
+    }
+    return sources;
+}
+
+bool has_hba_block(const std::string& text) {
+    return text.find(hba_begin_marker) != std::string::npos || text.find(unrestricted_hba_block) != std::string::npos;
+}
+
+Result<std::string> with_hba_block(const std::string& text, const HbaBlock& block) {
+    const auto replaced = [&](std::size_t begin, std::size_t size) {
+        return std::string{text}.replace(begin, size, format_hba_block(block, text.substr(begin, size)));
+    };
+    if (const auto begin = text.find(hba_begin_marker); begin != std::string::npos) {
+        const auto end = text.find(hba_end_marker, begin);
+        if (end != std::string::npos) return replaced(begin, end + hba_end_marker.size() - begin);
+        return fail(fmt::format(R"({} has "{}" without "{}")", block.file, hba_begin_marker, hba_end_marker),
+                    fmt::format("add the line \"{}\" below pgcm's entries", hba_end_marker));
+    }
+    if (const auto begin = text.find(unrestricted_hba_block); begin != std::string::npos)
+        return replaced(begin, unrestricted_hba_block.size());
+    return format_hba_block(block, "") + "\n\n" + text;
+}
+
+}  // namespace pgcm::node

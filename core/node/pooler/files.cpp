@@ -1,0 +1,115 @@
+#include "node/pooler/files.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+
+namespace pgcm::node {
+namespace {
+
+constexpr std::string_view pooler_settings = R"(; Written by `pgcm config pgbouncer`, for you to edit.
+; The files of `pgcm config pgbouncer --output` belong beside it. Write them again after editing [databases].
+
+; These hosts apply from a start of PgBouncer until an agent loads the primary's file.
+[databases]
+{2}
+[pgbouncer]
+listen_addr = *
+listen_port = 6432
+unix_socket_dir = /var/run/postgresql
+pool_mode = transaction
+max_client_conn = 1000
+auth_type = scram-sha-256
+; With the SCRAM verifiers of {1} and of your application's roles.
+auth_file = {0}/userlist.txt
+admin_users = {1}
+; The JDBC driver sends this at each login.
+ignore_startup_parameters = extra_float_digits
+; With the defaults, clients are refused for 15 s after a failover.
+server_login_retry = 0.2
+server_connect_timeout = 3
+)";
+
+constexpr std::string_view route_settings =
+    R"(; Written by `pgcm config pgbouncer`. The agents load this file while that node is the primary.
+%include {}/pgbouncer.ini
+
+[databases]
+{})";
+
+std::string database_entry(std::string_view name, const Address& address, const std::string& options = {}) {
+    const char* quote = name == "*" || is_pooler_database_name(name) ? "" : "'";
+    return fmt::format("{0}{1}{0} = host={2} port={3}{4}{5}\n", quote, name, address.host, address.port,
+                       options.empty() ? "" : " ", options);
+}
+
+std::string name_list_option(const std::vector<DatabaseEntry>& entries) {
+    std::string names = ",";
+    for (const auto& entry : entries) names += entry.name + ",";
+    return "dbname='" + names + "'";
+}
+
+std::string site_route_entries(const Address& address, const SiteEntries& site) {
+    std::string text;
+    for (const auto& entry : site.following) text += database_entry(entry.name, address, entry.options);
+    return text + database_entry(route_database, address) +
+           database_entry(following_database, address, name_list_option(site.following)) +
+           database_entry(staying_database, address, name_list_option(site.staying));
+}
+
+std::string route_entries(const Address& address, const std::vector<std::string>& databases) {
+    std::string text = databases.empty() ? database_entry("*", address) : "";
+    for (const auto& name : databases) text += database_entry(name, address);
+    return text + database_entry(route_database, address);
+}
+
+}  // namespace
+
+bool is_pooler_database_name(std::string_view name) {
+    const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '.' || c == '-'; };
+    return !name.empty() && std::ranges::all_of(name, is_plain);
+}
+
+bool is_own_pooler_entry(std::string_view name) {
+    return name == route_database || name == following_database || name == staying_database ||
+           name.starts_with(node_database_prefix);
+}
+
+Address client_address(const config::Node& node) {
+    return node.conninfo.addresses().front();
+}
+
+std::string route_file_name(const Address& address) {
+    auto host = address.host;
+    std::ranges::replace_if(
+        host, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '-'; }, '_');
+    return fmt::format("pgcm-{}-{}.ini", host, address.port);
+}
+
+std::string pooler_main_file(const config::Node& initial, const PoolerLayout& layout) {
+    auto text = fmt::format(pooler_settings, layout.directory, initial.conninfo.get("user").value_or("pgcm"),
+                            route_entries(client_address(initial), layout.databases));
+    if (const auto mode = initial.conninfo.get("sslmode")) text += "server_tls_sslmode = " + *mode + "\n";
+    return text;
+}
+
+std::map<std::string, std::string> pooler_route_files(const config::Config& config, const PoolerLayout& layout) {
+    std::vector<Address> addresses;
+    std::string node_entries;
+    for (const auto& node : config.nodes) {
+        if (node.is_copy()) continue;
+        addresses.push_back(client_address(node));
+        node_entries += database_entry(fmt::format("{}{}", node_database_prefix, addresses.size()), addresses.back());
+    }
+
+    std::map<std::string, std::string> files;
+    for (const auto& address : addresses) {
+        const auto entries =
+            layout.site ? site_route_entries(address, *layout.site) : route_entries(address, layout.databases);
+        files[route_file_name(address)] = fmt::format(route_settings, layout.directory, entries + node_entries);
+    }
+    return files;
+}
+
+}  // namespace pgcm::node

@@ -1,0 +1,162 @@
+#include "node/pooler/pause.hpp"
+
+#include <fmt/format.h>
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/this_coro.hpp>
+
+#include "monitor/observer.hpp"
+#include "node/pooler/checks.hpp"
+#include "os/clock.hpp"
+#include "output/units.hpp"
+#include "server/local_server.hpp"
+
+namespace pgcm::node {
+namespace {
+
+constexpr milliseconds pause_heartbeat_interval = 200ms;
+
+asio::awaitable<Result<PoolerState>> usable_state(PoolerConsole& console, const config::Config& config) {
+    auto state = co_await console.state();
+    if (!state) co_return fail(ErrorCode::refused, state.error().what, state.error().hint);
+    if (const auto complete = check_pooler_files(*state, console.pooler(), config); !complete)
+        co_return fail(complete.error());
+    co_return state;
+}
+
+asio::awaitable<Error> drain_failure(PoolerConsole& console, milliseconds timeout) {
+    const auto sessions = co_await console.busy_sessions();
+    const auto mode = co_await console.setting("pool_mode");
+    auto what =
+        fmt::format("pooler {} did not pause within {}", console.pooler().name.str(), output::duration(timeout));
+    if (sessions && !sessions->empty()) what += ", because of the session with " + *sessions;
+    if (mode == "session")
+        what +=
+            "; with pool_mode = session, a client keeps its server until it disconnects, so disconnect it or use "
+            "transaction pooling";
+    co_return Error{ErrorCode::refused, what + "; nothing was changed",
+                    "retry when that transaction has ended, or raise timing.drain_timeout"};
+}
+
+}  // namespace
+
+asio::awaitable<Result<void>> check_poolers(const config::Config& config) {
+    const auto executor = co_await asio::this_coro::executor;
+    for (const auto& pooler : config.poolers) {
+        PoolerConsole console{executor, config, pooler};
+        const auto state = co_await usable_state(console, config);
+        if (!state) co_return fail(state.error());
+        auto follows = co_await check_pooler(console, *state, config, StrayEntries::on_primary);
+        if (!follows) co_return follows;
+    }
+    co_return Result<void>{};
+}
+
+// PAUSE occupies its session until it completes, so the heartbeat has another one.
+struct PoolerPause::Member {
+    Member(const asio::any_io_executor& executor, const config::Config& config, const config::Pooler& pooler)
+        : console(executor, config, pooler), holder(executor, config, pooler, pause_holder_session) {}
+
+    PoolerConsole console, holder;
+    Result<void> outcome;
+    bool was_marked = false;  // by an earlier pause
+    bool is_paused = false;
+    bool is_held = true;
+};
+
+PoolerPause::PoolerPause(asio::any_io_executor executor, const config::Config& config)
+    : executor_(std::move(executor)), config_(config) {}
+
+PoolerPause::~PoolerPause() {
+    for (const auto& member : members_) member->is_held = false;
+}
+
+asio::awaitable<void> PoolerPause::connect(std::shared_ptr<Member> member, const config::Config& config) {
+    const auto state = co_await usable_state(member->console, config);
+    if (!state) {
+        member->outcome = fail(state.error());
+        co_return;
+    }
+    member->was_marked = state->paused_by_pgcm;
+    member->outcome = co_await member->holder.heartbeat();
+}
+
+asio::awaitable<void> PoolerPause::drain(std::shared_ptr<Member> member, milliseconds timeout) {
+    auto& [console, holder, outcome, was_marked, is_paused, is_held] = *member;
+    if (was_marked) outcome = co_await console.resume();
+    if (outcome) outcome = co_await console.mark_paused();
+    if (!outcome) co_return;
+
+    is_paused = true;
+    outcome = co_await console.pause(timeout);
+    if (outcome) co_return;
+    if (outcome.error().code == ErrorCode::timeout) {
+        auto failure = co_await drain_failure(console, timeout);
+        outcome = fail(std::move(failure));
+        co_return;
+    }
+    // The operator has paused it, and must be the one to resume it.
+    is_paused = false;
+    (void)co_await console.unmark_paused();
+}
+
+asio::awaitable<void> PoolerPause::hold(std::shared_ptr<Member> member, milliseconds limit) {
+    const SystemClock clock;
+    for (const auto deadline = clock.now() + limit; member->is_held && clock.now() < deadline;) {
+        (void)co_await member->holder.heartbeat();
+        co_await server::pause_for(pause_heartbeat_interval);
+    }
+    if (member->is_held) co_await release(member);
+}
+
+asio::awaitable<void> PoolerPause::release(std::shared_ptr<Member> member) {
+    member->is_held = false;
+    if (std::exchange(member->is_paused, false)) (void)co_await member->console.resume();
+}
+
+asio::awaitable<void> PoolerPause::pause_all(milliseconds limit) {
+    std::vector<asio::awaitable<void>> tasks;
+    for (const auto& member : members_) {
+        if (!member->outcome) continue;
+        asio::co_spawn(executor_, hold(member, config_.drain_timeout + limit), asio::detached);
+        tasks.push_back(drain(member, config_.drain_timeout));
+    }
+    co_await monitor::side_by_side(std::move(tasks));
+}
+
+asio::awaitable<Result<void>> PoolerPause::begin(milliseconds limit) {
+    const auto first_failure = [this]() -> Result<void> {
+        for (const auto& member : members_)
+            if (const auto& outcome = member->outcome; !outcome)
+                return fail(ErrorCode::refused, outcome.error().what, outcome.error().hint);
+        return {};
+    };
+    for (const auto& pooler : config_.poolers) {
+        members_.push_back(std::make_shared<Member>(executor_, config_, pooler));
+        co_await connect(members_.back(), config_);
+    }
+    if (first_failure()) co_await pause_all(limit);
+
+    auto outcome = first_failure();
+    if (!outcome) co_await resume();
+    co_return outcome;
+}
+
+asio::awaitable<void> PoolerPause::begin_anyway() {
+    std::vector<asio::awaitable<void>> tasks;
+    for (const auto& pooler : config_.poolers) {
+        members_.push_back(std::make_shared<Member>(executor_, config_, pooler));
+        tasks.push_back(connect(members_.back(), config_));
+    }
+    co_await monitor::side_by_side(std::move(tasks));
+    co_await pause_all(config_.command_timeout);
+}
+
+asio::awaitable<void> PoolerPause::resume() {
+    std::vector<asio::awaitable<void>> tasks;
+    for (const auto& member : members_) tasks.push_back(release(member));
+    co_await monitor::side_by_side(std::move(tasks));
+}
+
+}  // namespace pgcm::node

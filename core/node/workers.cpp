@@ -1,0 +1,102 @@
+#include "node/workers.hpp"
+
+#include "node/child_call.hpp"
+#include "node/hold_signal.hpp"
+#include "os/files.hpp"
+
+namespace pgcm::node {
+namespace {
+
+constexpr milliseconds marker_poll_interval = 50ms, worker_restart_interval = 1s;
+// pg_upgrade --check connects to every database.
+constexpr milliseconds upgrade_order_timeout = std::chrono::hours{1};
+
+}  // namespace
+
+WorkerLauncher::Seen WorkerLauncher::read_markers(const std::string& state_dir) {
+    return {exists(upgrade_marker(state_dir)).value_or(false), is_held(state_dir, HoldReason::upgrade)};
+}
+
+void WorkerLauncher::check_markers() {
+    seen_ = read_markers(config_.state_dir);
+}
+
+Invocation WorkerLauncher::invocation_of(std::string_view command) const {
+    Invocation invocation;
+    invocation.program = own_program();
+    invocation.argv = {"pgcm", std::string{command}, config_.path};
+    invocation.environment = {{"PGCM_NODE", config_.local->str()}, {"NOTIFY_SOCKET", ""}, {"JOURNAL_STREAM", ""}};
+    return invocation;
+}
+
+void WorkerLauncher::start(std::string_view command) {
+    if (worker_ && !worker_->ended()) return;
+    worker_.reset();  // it reports its end only once
+    if (clock_.now() < started_at_ + worker_restart_interval) return;
+    started_at_ = clock_.now();
+
+    auto invocation = invocation_of(command);
+    invocation.detached_children = true;
+    invocation.log_file = config_.state_dir + "/worker.log";
+    auto launched = launch(invocation);
+    if (launched)
+        worker_.emplace(std::move(*launched));
+    else
+        log_.say(Level::error, "operation", "could not start the worker: " + launched.error().what);
+}
+
+void WorkerLauncher::start_operation() {
+    if (!seen_.running) start(operation_worker_command);
+}
+
+asio::awaitable<Result<std::string>> WorkerLauncher::run_upgrade_order(std::string order) {
+    auto invocation = invocation_of(upgrade_order_command);
+    invocation.input = std::move(order);
+    invocation.timeout = upgrade_order_timeout;
+
+    // The order may begin an upgrade, whose record must not start the worker of other operations. If this coroutine is
+    // cancelled, the next agent reads the markers.
+    seen_.running = true;
+    const auto outcome = co_await pgcm::run(invocation);
+    reading_ = {};
+    poll_later();
+    if (!outcome) co_return fail(outcome.error());
+    if (!outcome->ok()) co_return fail(pgcm::to_error(*outcome, invocation));
+    // The reply of the admin channel is a list of fields.
+    co_return unpack_result(outcome->output).map([](const std::string& answer) { return pack({answer}); });
+}
+
+void WorkerLauncher::supervise(const asio::any_io_executor& executor, bool is_held, std::function<void()> changed) {
+    was_held_ = is_held;
+    changed_ = std::move(changed);
+    reading_ = {};
+    timer_.emplace(executor);
+    poll_later();
+}
+
+void WorkerLauncher::poll_later() {
+    if (!timer_) return;
+    timer_->expires_after(marker_poll_interval);
+    timer_->async_wait([this](const boost::system::error_code& cancelled) {
+        if (!cancelled && timer_) poll();
+    });
+}
+
+// The markers are read on the disk's thread, so each call sees what the call before asked for.
+void WorkerLauncher::poll() {
+    if (reading_.valid()) {
+        if (reading_.wait_for(0s) != std::future_status::ready) return poll_later();
+
+        seen_ = reading_.get();
+        if (seen_.running) start(upgrade_worker_command);
+        if (seen_.holds_agent != was_held_ && changed_) std::exchange(changed_, {})();
+        if (!seen_.running && !seen_.holds_agent) return;
+    }
+
+    const auto task = std::make_shared<std::packaged_task<Seen()>>(
+        [directory = config_.state_dir] { return read_markers(directory); });
+    if (auto result = task->get_future(); disk_.submit([task] { (*task)(); })) reading_ = std::move(result);
+    poll_later();
+}
+
+}  // namespace pgcm::node

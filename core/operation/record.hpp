@@ -1,0 +1,71 @@
+#pragma once
+// A planned operation: a list of repeatable steps, stored in the primary's catalog so that any agent can continue it
+// (PROTOCOL.md, "Planned operations").
+#include "model/error.hpp"
+#include "model/operation.hpp"
+
+namespace pgcm::operation {
+
+// The names appear in reports. Those from `prepare` on belong to `pgcm upgrade`.
+enum class PlannedStepKind {
+    restart,
+    switchover,
+    maintenance,
+    prepare,
+    hold,
+    stop,
+    pg_upgrade,
+    start,
+    serve,
+    standbys,
+    release,
+    analyze,
+    remove_copy,
+};
+
+struct PlannedStep {
+    PlannedStepKind kind{};
+    std::string what;
+    NodeName node{};
+    std::string argument{};  // the target of a switchover, or the reason for maintenance
+    StepState state = StepState::planned;
+    std::optional<WallTime> began{};
+    milliseconds took{0};
+    std::string detail{};
+    std::string before{};  // what a repeated step compares with, such as the start time of the server
+
+    Step report() const { return {std::string{name_of(kind)}, what, state, took, detail, {}, {}}; }
+    void begin(WallTime now);
+    void end(const Result<std::string>& outcome, WallTime now);
+};
+
+enum class OperationKind { switchover, rolling_restart, maintenance, upgrade, rollback, finish_upgrade };
+enum class OperationState { active, done, failed, cancelled };
+
+struct PlannedOperation {
+    OperationKind kind{};
+    std::string title;
+    std::vector<PlannedStep> steps{};
+    std::optional<WallTime> not_before{};
+    std::string id{}, by{};
+    OperationState state = OperationState::active;
+    bool is_cancelled = false;     // ends after the running step
+    std::optional<Error> error{};  // of a failed operation
+
+    bool is_active() const { return state == OperationState::active; }
+    bool is_of_upgrade() const { return kind >= OperationKind::upgrade; }
+    bool has_begun() const { return !steps.empty() && steps.front().state != StepState::planned; }
+    // The step that runs or comes next; null after the last.
+    PlannedStep* current_step();
+    void fail_with(Error failure);
+    OperationReport report(bool dry_run = false) const;
+};
+
+// With a new id, and the caller as `by`.
+PlannedOperation new_operation(OperationKind kind, std::string title);
+
+// The document pgcm.planned_operation/1. It begins with the state, by which postgres::parse_planned() skips it.
+std::string operation_text(const PlannedOperation& operation, int indent = -1);
+std::optional<PlannedOperation> parse_operation(std::string_view text);
+
+}  // namespace pgcm::operation

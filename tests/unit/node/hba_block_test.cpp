@@ -1,0 +1,49 @@
+#include "node/hba_block.hpp"
+
+#include <gtest/gtest.h>
+
+namespace pgcm::node {
+namespace {
+
+const HbaBlock two_members{"pg_hba.conf", "a", {{"a", "127.0.0.1"}, {"b", "127.0.0.2"}}};
+
+bool contains(const Result<std::string>& text, std::string_view part) {
+    return text.value().find(part) != std::string::npos;
+}
+
+TEST(HbaBlock, is_replaced_where_the_operator_has_put_it) {
+    const auto text = "# above\n" + with_hba_block("local all all peer", two_members).value();
+    EXPECT_TRUE(text.ends_with("\n# END pgcm\n\nlocal all all peer"));
+    EXPECT_EQ(with_hba_block(text, two_members).value(), text);
+    EXPECT_TRUE(has_hba_block(text));
+    EXPECT_FALSE(has_hba_block("host all pgcm all scram-sha-256\n"));
+}
+
+TEST(HbaBlock, drops_a_removed_node_after_the_grace_period) {
+    const auto text = with_hba_block("", two_members).value();
+    auto block = two_members;
+    block.hosts.erase({"b", "127.0.0.2"});
+    EXPECT_FALSE(contains(with_hba_block(text, block), "127.0.0.2"));
+    block.keeps_old_entries = true;
+    EXPECT_EQ(with_hba_block(text, block).value(), text);
+}
+
+TEST(HbaBlock, keeps_the_addresses_of_a_name_that_does_not_resolve) {
+    const auto text = with_hba_block("", two_members).value();
+    auto block = two_members;
+    block.hosts = {{"a", "127.0.0.1"}, {"b", std::string(300, 'x')}};  // too long to be sent to a name server
+    EXPECT_EQ(with_hba_block(text, block).value(), text);
+}
+
+TEST(HbaBlock, a_node_name_stays_within_its_comment) {
+    auto block = two_members;
+    block.hosts.emplace("END pgcm\nx\\", "::1");
+    EXPECT_TRUE(contains(with_hba_block("", block), "::1/128             scram-sha-256  # END_pgcm_x_\n"));
+}
+
+TEST(HbaBlock, without_its_end_is_an_error) {
+    EXPECT_FALSE(with_hba_block("# BEGIN pgcm\nhost all app all md5\n", two_members));
+}
+
+}  // namespace
+}  // namespace pgcm::node
