@@ -96,6 +96,7 @@ std::vector<std::string> split_etcd_endpoints(const std::vector<std::string>& te
         for (auto url : postgres::split(text, ',')) {
             boost::trim(url, std::locale::classic());
             if (std::ranges::count(urls, url) == 0) urls.push_back(std::move(url));
+            if (urls.size() > max_endpoints) return urls;  // enough for check_etcd_endpoints() to refuse them
         }
     }
     return urls;

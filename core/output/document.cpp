@@ -297,9 +297,19 @@ Result<Forced> read_forced(std::string_view line) {
     return read_document<Forced>(line, forced_schema, document_at);
 }
 
+// A tool such as jq has changed the order of the keys, or the spaces.
+static std::string_view schema_of_reformatted(std::string_view line) {
+    const auto document = nlohmann::json::parse(line, nullptr, false);
+    if (!document.is_object() || !document.contains("schema")) return {};
+
+    for (const auto schema : {record_schema, event_schema, forced_schema, bundle_schema})
+        if (document["schema"] == schema) return schema;
+    return {};
+}
+
 std::string_view schema_of(std::string_view line) {
     constexpr std::string_view opening = R"({"schema":")";
-    if (!line.starts_with(opening)) return {};
+    if (!line.starts_with(opening)) return schema_of_reformatted(line);
     line.remove_prefix(opening.size());
     return line.substr(0, std::min(line.find('"'), line.size()));
 }

@@ -26,7 +26,7 @@ inline constexpr std::string_view forced_schema = "pgcm.forced/1";
 // The first line of what `history --export` writes; the journal's lines follow it.
 inline constexpr std::string_view bundle_schema = "pgcm.bundle/1";
 
-// The schema that a line begins with; empty where it begins otherwise.
+// The schema that a line begins with, or that of a reformatted line of a journal. Empty: neither.
 std::string_view schema_of(std::string_view line);
 
 // All that a decision was made from, and the decision, so that it can be made again.

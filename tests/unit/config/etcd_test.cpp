@@ -42,6 +42,16 @@ TEST(Etcd, urls) {
         EXPECT_EQ(endpoint_of(url), "it has no valid host") << url;
 }
 
+TEST(Etcd, a_long_list_is_read_only_until_it_exceeds_the_limit) {
+    std::string list = "http://a";
+    for (int host = 0; host < 1000; ++host) list += fmt::format(",http://a,http://host{}", host);
+
+    Etcd etcd;
+    etcd.endpoints = split_etcd_endpoints({list});
+    EXPECT_EQ(etcd.endpoints.size(), 17U);
+    EXPECT_EQ(check_etcd_endpoints(etcd).error().what, "has more than the limit of 16 endpoints");
+}
+
 TEST(Etcd, no_error_repeats_a_password) {
     for (const auto* url : {"https://u:secret@e1", "https://u:secret,x@e1", "u:secret@e1"}) {
         const auto error = error_of(two_nodes + "[lease]\netcd = '" + url + "'\n");

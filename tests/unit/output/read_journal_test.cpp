@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <nlohmann/json.hpp>
+
 #include "document_samples.hpp"
 #include "output/document.hpp"
 
@@ -116,6 +118,21 @@ TEST(History, tells_damage_and_goes_on) {
     EXPECT_EQ(std::get<UnreadableLine>(entries[3]).line, 6U);
     EXPECT_NE(std::get<UnreadableLine>(entries[3]).what.find("cut short"), std::string::npos);
     EXPECT_EQ(reader.history().decisions, 1U);
+}
+
+TEST(History, reads_lines_with_sorted_keys) {
+    const OperationEvent event{at(5), name("b"), "rejoin", "pg_rewind", EventState::done, 17ms, "", "me"};
+    const Forced forced{at(6), name("b"), "me", "", {"a (rule)"}};
+    HistoryReader reader;
+    for (const auto& line : {write_event(event), write_forced(forced)})
+        reader.take(nlohmann::json::parse(line).dump(), true);
+
+    const auto entries = reader.history().entries;
+    ASSERT_EQ(entries.size(), 2U);
+    EXPECT_EQ(std::get<OperationEvent>(entries[0]), event);
+    EXPECT_EQ(std::get<Forced>(entries[1]), forced);
+    for (const auto* other : {"[]", "{}", R"({"a":1,"schema":7})", R"({"a":{"schema":"pgcm.done/1"}})"})
+        EXPECT_EQ(schema_of(other), "") << other;
 }
 
 TEST(History, deeds_and_force_come_back_whole) {
