@@ -151,7 +151,9 @@ class Command {
         const auto decided_at = clock_.now() + policy.probe_timeout + 3 * policy.scan_period;
         const std::function decided = [&](const View& view) {
             const bool serves = accepts_as(Role::primary, *view.local_node());
-            has_votes = serves && failover::lease_holder(view, policy) == config_.local;
+            auto with_proxies = view;  // a node under repair votes through its agent
+            failover::show_proxy_votes(with_proxies, policy, std::nullopt);
+            has_votes = serves && failover::lease_holder(with_proxies, policy) == config_.local;
             return view.at >= decided_at && (has_votes || !serves);
         };
         co_await probe_until(config_, 2 * policy.lease_ttl, decided);

@@ -217,7 +217,9 @@ class Standstill(RecycledWalScenario):
         self.assert_keeps_role(third, "standby", LEASE_TTL)
         self.assertIsNone(third.value("SELECT to_regclass('acknowledged')"))
 
+        self.held.hold("pg_basebackup")  # so that the lease rests on a proxy vote
         self.cluster.pgcm(third, "promote", "--force", "--yes", seconds=60).expect(0)
+        self.held.release()
         third.sql("CREATE TABLE replicated_again ()", 90)
         until("the repaired node has the commit",
               lambda: first.role() == "standby" and first.value("SELECT to_regclass('replicated_again')"))
