@@ -65,6 +65,8 @@ pgcm_planned_test(upgrade_site root upgrade_site Check Files)
 pgcm_planned_test(upgrade_early_17 "root;micromamba" upgrade_site EarlySeventeen)
 pgcm_planned_test(removal_upgrade root removal Upgrade)
 pgcm_planned_test(major_upgrade_hosts hosts planned_hosts Upgrade)
+pgcm_planned_test(upgrade_power hosts upgrade_power PowerLoss.test_upgrade)
+pgcm_planned_test(rollback_power hosts upgrade_power PowerLoss.test_rollback)
 
 pgcm_live_files(clients site_pooler)
 set_tests_properties(live_site_pooler PROPERTIES RESOURCE_LOCK default_ports)
