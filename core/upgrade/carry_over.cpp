@@ -16,6 +16,8 @@
 namespace pgcm::upgrade {
 namespace {
 
+constexpr std::uint64_t largest_configuration = 1U << 20U;
+
 // "/srv/data" does not match in "/srv/data2".
 void replace_directory(std::string& line, const std::string& old_path, const std::string& new_path) {
     for (auto at = line.find(old_path); at != std::string::npos; at = line.find(old_path, at + 1)) {
@@ -55,7 +57,6 @@ class CarryOver {
     }
 
     Result<void> copy_entry(const std::string& source, const std::string& target, bool is_data) const {
-        constexpr std::uint64_t largest_configuration = 1U << 20U;
         const auto facts = facts_of(source);
         // The server runs as this user, so it does not read such a file either.
         if (!facts || refusal(source, to_read)) return {};
@@ -167,6 +168,26 @@ std::string with_new_paths(const std::string& text, const Copy& from, const Copy
                                fmt::format("{}{}{}", to.version, separator, name));
     }
     return fmt::format("{}", fmt::join(lines, "\n"));
+}
+
+Result<void> copy_site_files(const std::string& source, const std::string& target) {
+    auto done = make_directories(target, 0700U);
+    for (const auto& name : names_in(source).value_or(Paths{})) {
+        const auto from = fmt::format("{}/{}", source, name), to = fmt::format("{}/{}", target, name);
+        const auto facts = facts_of(from, Links::themselves);
+        // A clone keeps the configuration, the links, and what the server's user cannot write.
+        const bool is_kept_anyway =
+            server::is_configuration(name) || is_link(from) || refusal(from, to_read | to_write);
+        if (!done || !facts || is_generated(name) || is_kept_anyway) continue;
+
+        const bool holds_data = is_mount_point(from) || exists(from + "/PG_VERSION").value_or(false);
+        if (facts->kind == FileKind::directory && !holds_data) done = copy_site_files(from, to);
+        if (facts->kind == FileKind::regular && facts->size <= largest_configuration)
+            done = read_file(from).and_then([&](const std::optional<std::string>& text) {
+                return write_file(to, text.value_or(""), std::nullopt, facts->ownership.mode);
+            });
+    }
+    return done;
 }
 
 Result<std::vector<std::string>> carry_over_configuration(const Copy& from, const Copy& to,

@@ -9,7 +9,10 @@ namespace pgcm::upgrade {
 Result<std::vector<std::string>> carry_over_configuration(const Copy& from, const Copy& to,
                                                           const server::Parameters& settings);
 
-// The text of one such file.
+// Copies the small files that a site keeps in a data directory beside the server's and its configuration.
+Result<void> copy_site_files(const std::string& source, const std::string& target);
+
+// The text of one configuration file.
 std::string with_new_paths(const std::string& text, const Copy& from, const Copy& to);
 
 }  // namespace pgcm::upgrade

@@ -14,6 +14,7 @@
 #include "os/clock.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/used_places.hpp"
+#include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
 
 namespace pgcm::upgrade {
@@ -188,6 +189,13 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
     auto done = select(record_.old_copy);
     if (done) done = stop(record_.old_copy, server::StopMode::immediate);
     if (done) done = forget_rejoin();
+    // The clone has the source's files instead. An interrupted attempt has saved them already.
+    const auto& data_dir = record_.old_copy.paths.data_dir;
+    const auto site_files = config_.state_dir + "/upgrade-site-files";
+    if (done && !exists(site_files).value_or(false))
+        done = copy_site_files(data_dir, site_files + ".new").and_then([&] {
+            return rename_durably(site_files + ".new", site_files);
+        });
     if (done) done = empty_old_copy();
     if (!done) return done;
 
@@ -196,6 +204,9 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
         if (done = remove(record_.new_copy); !done) return done;
 
     if (const auto cloned = block_on(clone_from(config_, source, is_standby)); !cloned) return fail(cloned.error());
+    done = copy_site_files(site_files, data_dir).and_then([&] { return remove_tree(site_files); });
+    if (!done) return done;
+
     record_.is_old_copy_spent = false;
     return save();
 }

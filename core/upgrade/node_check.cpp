@@ -1,6 +1,7 @@
 #include "upgrade/node_check.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <nlohmann/json.hpp>
 
@@ -161,19 +162,41 @@ class NodeChecker {
         return check_bootstrap_login(*server, survey_.superuser);
     }
 
-    Result<void> check_archive(const bootstrap::HostServer& server) const {
+    Result<void> check_archive(const bootstrap::HostServer& server) {
         const auto commands = bootstrap::query_as_superuser(server, R"(
-SELECT name FROM pg_settings WHERE setting NOT IN ('', '(disabled)') AND (name = 'restore_command'
+SELECT name, setting FROM pg_settings WHERE setting NOT IN ('', '(disabled)') AND (name = 'restore_command'
     OR name IN ('archive_command', 'archive_library') AND current_setting('archive_mode') <> 'off'))");
         if (!commands) return fail(commands.error());
+
         // The new version begins at timeline 1 again, so its files would mix with the old version's.
+        std::vector<std::string> missing, unchanged;
         for (const auto& row : commands->rows) {
             const auto name = row.at(0).value_or("");
-            if (std::ranges::count(target_.settings, name, &server::Parameters::value_type::first) == 0)
-                return fail(
-                    ErrorCode::refused, name + " is set, and the new version needs a WAL archive of its own",
-                    fmt::format("give its command with --set {}='...', and take a base backup afterwards", name));
+            const auto given = std::ranges::find(target_.settings, name, &server::Parameters::value_type::first);
+            if (given == target_.settings.end())
+                missing.push_back(name);
+            else if (given->second == row.at(1))
+                unchanged.push_back(name);
         }
+        if (!missing.empty())
+            return fail(
+                ErrorCode::refused,
+                fmt::format("the new version needs a WAL archive of its own for {}", fmt::join(missing, " and ")),
+                "give each command with --set NAME='...', and take a base backup afterwards");
+        return unchanged.empty() ? Result<void>{} : check_same_archive(server, unchanged);
+    }
+
+    // A tool such as pgBackRest keeps the versions apart by itself, so an unchanged command may be right.
+    Result<void> check_same_archive(const bootstrap::HostServer& server, const std::vector<std::string>& names) {
+        const auto plain = bootstrap::query_as_superuser(server, R"(
+SELECT FROM pg_settings WHERE name IN ('archive_command', 'restore_command') AND setting ~ '/%f')");
+        if (!plain) return fail(plain.error());
+
+        const auto problem = fmt::format("--set leaves {} unchanged", fmt::join(names, " and "));
+        if (!plain->rows.empty())
+            return fail(ErrorCode::refused, problem + ", and the new version needs a WAL archive of its own",
+                        "name another directory: the old timelines would keep a standby from starting");
+        check_.warnings.push_back(problem + ": make sure that the tool keeps the WAL of the two versions apart");
         return {};
     }
 

@@ -35,6 +35,7 @@ Result<ValuesByName> values_by_name(const HostServer& server, std::string_view s
 std::string conninfo_of(const HostServer& server, const std::string& superuser, const std::string& database) {
     postgres::Conninfo conninfo;
     conninfo.set("host", server.socket_dir).set("port", server.port).set("user", superuser).set("dbname", database);
+    conninfo.set("options", "-c default_transaction_read_only=off");  // as pg_upgrade does
     return "--dbname=" + conninfo.str();
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """`pgcm upgrade` by hard links and by reflinks: every node has the same rows afterwards, and after a rollback. Root."""
 import os
+import shutil
 import subprocess
 
 from newer_servers import bin_dir
@@ -72,6 +73,10 @@ class Methods(UpgradeScenario):
         before = self.hashes(first)
         files = {node: self.inodes(node) for node in self.cluster}
         old = {node: node.data for node in self.cluster}
+        for node in self.cluster:
+            secret = self.cluster.folder(node.data / "site") / ".credentials"
+            secret.write_text(node.name)
+            shutil.chown(secret, self.cluster.owner)
 
         self.assertEqual(self.methods("--no-link"), ["copy", "copy", "copy"])
         self.assertEqual(self.methods(), ["link", "link", "copy"])
@@ -93,6 +98,8 @@ class Methods(UpgradeScenario):
 
         self.assertIn("The old data of p1, p2 was linked", self.upgrade("--rollback").expect(0).err)
         self.assert_all_have(before, 15)
+        for node in self.cluster:
+            self.assertEqual((node.data / "site/.credentials").read_text(), node.name)
         self.upgrade("--finish").expect(0)
         self.assertEqual(list(self.cluster.dir.rglob("PG_17_*")), [])
         self.complete()

@@ -62,6 +62,24 @@ class Check(Site):
         node.sql("CHECKPOINT", 30)
         self.assertTrue(self.to_17("--check").expect(0).json["ready"])
 
+    def test_read_only_database_and_archive(self):
+        node = self.alone()
+        node.sql("CREATE DATABASE reports", 30)
+        node.sql("ALTER DATABASE reports SET default_transaction_read_only = on")
+
+        def check_with_unchanged(command):
+            self.cluster.pgcm(node, "settings", f"restore_command={command}", "--yes", seconds=120).expect(0)
+            return self.to_17("--check", "--set", f"restore_command={command}")
+
+        by_tool = check_with_unchanged("pgbackrest --stanza=main archive-get %f %p").expect(0).json["nodes"][0]
+        self.assertIn("leaves restore_command unchanged", str(by_tool["warnings"]))
+        by_copy = check_with_unchanged("cp /archive/%f %p").expect(5).json["nodes"][0]
+        self.assertIn("leaves restore_command unchanged", str(by_copy["problems"]))
+
+        self.to_17("--set", "restore_command=cp /archive/17/%f %p").expect(0)
+        self.settle()
+        self.assertEqual(self.sql_in(node, "reports", "SHOW default_transaction_read_only"), [("on",)])
+
     def test_logical_slot_that_is_behind(self):
         node = self.alone()
         node.sql("CREATE TABLE fed (id int)")
