@@ -18,6 +18,12 @@ const Observation* leader(const DecisionContext& context) {
     return serving.size() == 1 && leads_by_lease(context, *serving.front()) ? serving.front() : nullptr;
 }
 
+// After a forced promotion, the proxy vote of this node has to last until the primary's own lock counts. If the local
+// server started earlier, its lock would have a lock delay too, and the primary would be fenced in between.
+bool awaits_lock_delay(const Observation& primary) {
+    return primary.vote.value_or(Vote{}).ripens;
+}
+
 // A shutdown that waits for clients is ended: meanwhile nobody can log in, and the sessions of agents hold it up, too.
 bool ends_shutdown(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
@@ -281,7 +287,7 @@ void decide_down(DecisionContext& context) {
     const auto* primary = leader(context);
     if (view.host->rewinding) {
         context.say(Rule::broken_by_rewind, local.node);
-        if (primary != nullptr) context.act(ActionKind::rejoin, primary->node);
+        if (primary != nullptr && !awaits_lock_delay(*primary)) context.act(ActionKind::rejoin, primary->node);
         if (serving.empty() && state.by_promises) promise_without_data(context);
         if (serving.empty() && !counts_nodes(policy) && context.under_lease()) continue_repair_from_standby(context);
         return;

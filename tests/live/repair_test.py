@@ -221,6 +221,8 @@ class Standstill(RecycledWalScenario):
         self.cluster.pgcm(third, "promote", "--force", "--yes", seconds=60).expect(0)
         self.held.release()
         third.sql("CREATE TABLE replicated_again ()", 90)
+        # A clone shows a commit that waited during its checkpoint only after a later one.
+        third.sql("INSERT INTO replicated_again DEFAULT VALUES", 20)
         until("the repaired node has the commit",
               lambda: first.role() == "standby" and first.value("SELECT to_regclass('replicated_again')"))
 

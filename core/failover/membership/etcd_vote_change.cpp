@@ -7,8 +7,7 @@
 namespace pgcm::failover {
 
 int etcd_votes_during(int present, int intended, const View& view) {
-    const auto fewer = std::max(intended, 1);
-    if (present <= fewer) return present;
+    const auto fewer = std::min(present, std::max(intended, 1));
     if (intended == 0) return fewer;
 
     // With several nodes down, the primary may need all votes of etcd until one of those nodes is removed.

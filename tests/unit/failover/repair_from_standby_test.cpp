@@ -289,6 +289,11 @@ TEST_F(Relaxed, ALaterTimelineIsFollowedWhetherOrNotTheCandidateHasSeenItsPrimar
     EXPECT_EQ(decide().actions, nothing);
 }
 
+TEST_F(Relaxed, ALaterTimelineWithoutItsMarkerMayBeOfAPromotionThatNobodyFollowed) {
+    c().timeline = later_mark.timeline;
+    EXPECT_TRUE(plans(ActionKind::promote));
+}
+
 TEST_F(Relaxed, ALaterTermOnTheSameTimelineProvesNothing) {
     c().mark->term += 1;
     EXPECT_TRUE(plans(ActionKind::promote));

@@ -138,6 +138,14 @@ TEST_F(UnusableDirectory, OrWhenAnotherPrimaryHasTheLease) {
     EXPECT_FALSE(plans(ActionKind::fence));
 }
 
+TEST_F(UnusableDirectory, ItsRepairWaitsUntilThePrimarysOwnLockCounts) {
+    make_primary(c(), later_mark);
+    b().vote = c().vote = Vote{called("c"), false, 7, {}};
+    EXPECT_TRUE(plans(ActionKind::rejoin));
+    c().vote->ripens = true;
+    EXPECT_FALSE(plans(ActionKind::rejoin));
+}
+
 TEST_F(UnusableDirectory, AnAlertNamesTheStandbyToPromoteByForce) {
     c().rules[agent_session(called("b"))] = "quorum | promises repairing";
     EXPECT_FALSE(assess_election(view, policy));
