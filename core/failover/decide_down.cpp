@@ -289,7 +289,7 @@ void decide_down(DecisionContext& context) {
         context.say(Rule::broken_by_rewind, local.node);
         if (primary != nullptr && !awaits_lock_delay(*primary)) context.act(ActionKind::rejoin, primary->node);
         if (serving.empty() && state.by_promises) promise_without_data(context);
-        if (serving.empty() && !counts_nodes(policy) && context.under_lease()) continue_repair_from_standby(context);
+        if (!counts_nodes(policy) && context.under_lease()) continue_repair_from_standby(context);
         return;
     }
     const bool was_primary = view.host->directory_role == DataDirectoryRole::primary;

@@ -142,6 +142,12 @@ TEST_F(InterruptedRepair, ContinuesFromAStandbyThatHasReplayedAllThatTheNodeAckn
     EXPECT_TRUE(status().abstains);
 }
 
+TEST_F(InterruptedRepair, GoesByTheServerOfTheStandbyIfTheStatusOfItsAgentIsOlder) {
+    c().rules[agent_session(called("c"))] = "quorum | promises misses_primary above=5 promise=6:a wal=5:0/4000";
+    EXPECT_EQ(actions(), rejoins_c);
+    EXPECT_FALSE(status().abstains);
+}
+
 TEST_F(InterruptedRepair, DoesNotContinueWhileTheAgentExpectsALaterPromotion) {
     state.follows->term = later_mark.term + 1;
     EXPECT_EQ(actions(), nothing);
