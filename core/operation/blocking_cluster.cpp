@@ -1,6 +1,7 @@
 #include "operation/blocking_cluster.hpp"
 
 #include "operation/preconditions.hpp"
+#include "server/local_server.hpp"
 
 namespace pgcm::operation {
 namespace {
