@@ -191,7 +191,7 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
     if (done) done = forget_rejoin();
     // The clone has the source's files instead. An interrupted attempt has saved them already.
     const auto& data_dir = record_.old_copy.paths.data_dir;
-    const auto site_files = config_.state_dir + "/upgrade-site-files";
+    const auto site_files = site_files_path(config_.state_dir);
     if (done && !exists(site_files).value_or(false))
         done = copy_site_files(data_dir, site_files + ".new").and_then([&] {
             return rename_durably(site_files + ".new", site_files);

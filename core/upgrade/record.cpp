@@ -121,8 +121,16 @@ Result<void> store_record(const std::string& state_dir, const UpgradeRecord& rec
     return write_file(record_path(state_dir), document.dump(2, ' ', true, json::error_handler_t::replace) + "\n");
 }
 
+std::string site_files_path(const std::string& state_dir) {
+    return state_dir + "/upgrade-site-files";
+}
+
 Result<void> remove_record(const std::string& state_dir) {
-    return remove_file(record_path(state_dir));
+    // A rollback that was abandoned has left them, and that of a later upgrade would restore them.
+    const auto site_files = site_files_path(state_dir);
+    auto done = remove_tree(site_files);
+    if (done) done = remove_tree(site_files + ".new");
+    return done.and_then([&] { return remove_file(record_path(state_dir)); });
 }
 
 std::optional<LocalRequest> read_request(const std::string& state_dir) {

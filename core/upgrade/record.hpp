@@ -68,6 +68,8 @@ enum class LocalRequest { rollback, abandon, abandon_to_old };
 
 Result<std::optional<UpgradeRecord>> load_record(const std::string& state_dir);
 Result<void> store_record(const std::string& state_dir, const UpgradeRecord& record);
+// Where a rollback keeps a host's own files while it clones the data directory. Removed with the record.
+std::string site_files_path(const std::string& state_dir);
 Result<void> remove_record(const std::string& state_dir);
 
 std::optional<LocalRequest> read_request(const std::string& state_dir);

@@ -97,6 +97,14 @@ TEST_F(StoredUpgrade, is_none_once_it_is_removed) {
     EXPECT_TRUE(remove_record(state.path()));
 }
 
+TEST_F(StoredUpgrade, leaves_no_files_of_an_abandoned_rollback_to_the_next_upgrade) {
+    const auto saved = site_files_path(state.path());
+    ASSERT_TRUE(make_directories(saved, 0700U));
+    ASSERT_TRUE(write_file(saved + "/server.crt", "expired"));
+    EXPECT_TRUE(remove_record(state.path()));
+    EXPECT_FALSE(exists(saved).value());
+}
+
 TEST_F(StoredUpgrade, that_is_damaged_is_an_error_and_not_the_absence_of_an_upgrade) {
     for (const auto& [key, value] : first_schema.items()) {
         if (key == "schema") continue;
