@@ -188,8 +188,9 @@ SELECT name, setting FROM pg_settings WHERE setting NOT IN ('', '(disabled)') AN
 
     // A tool such as pgBackRest keeps the versions apart by itself, so an unchanged command may be right.
     Result<void> check_same_archive(const bootstrap::HostServer& server, const std::vector<std::string>& names) {
-        const auto plain = bootstrap::query_as_superuser(server, R"(
-SELECT FROM pg_settings WHERE name IN ('archive_command', 'restore_command') AND setting ~ '/%f')");
+        const auto plain = bootstrap::query_as_superuser(
+            server,
+            fmt::format("SELECT FROM pg_settings WHERE name IN ('{}') AND setting ~ '/%f'", fmt::join(names, "', '")));
         if (!plain) return fail(plain.error());
 
         const auto problem = fmt::format("--set leaves {} unchanged", fmt::join(names, " and "));

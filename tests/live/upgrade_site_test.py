@@ -73,6 +73,8 @@ class Check(Site):
 
         by_tool = check_with_unchanged("pgbackrest --stanza=main archive-get %f %p").expect(0).json["nodes"][0]
         self.assertIn("leaves restore_command unchanged", str(by_tool["warnings"]))
+        self.cluster.pgcm(node, "settings", "archive_command=cp %p /archive/%f", "--yes", seconds=120).expect(0)
+        check_with_unchanged("pgbackrest --stanza=main archive-get %f %p").expect(0)
         by_copy = check_with_unchanged("cp /archive/%f %p").expect(5).json["nodes"][0]
         self.assertIn("leaves restore_command unchanged", str(by_copy["problems"]))
 
