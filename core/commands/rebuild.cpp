@@ -100,8 +100,9 @@ class RebuildCommand {
 
         const auto cause =
             ready ? "its agent has not begun within " + output::duration(request_lifetime) : ready.error().what;
-        co_return fail(ErrorCode::timeout,
-                       fmt::format("could not rebuild {}: {}; the request was withdrawn", node_.str(), cause),
+        const auto fate =
+            text ? "the request was withdrawn" : "the request expires after " + output::duration(request_lifetime);
+        co_return fail(ErrorCode::timeout, fmt::format("could not rebuild {}: {}; {}", node_.str(), cause, fate),
                        "pgcm status; on that node's host: pgcm history");
     }
 
