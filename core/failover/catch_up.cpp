@@ -101,6 +101,9 @@ bool catch_up_without_promises(DecisionContext& context) {
     if (const auto* source = latest_source(context); source != nullptr && source->timeline > local.timeline) {
         context.decision.says.abstains = false;
         decide_to_join_history(context, *source);
+        // Doing without that timeline would lose its commits, so a repair that keeps failing needs the operator.
+        if (view.at >= state.no_primary_since.value_or(view.at) + policy.primary_start_timeout)
+            context.decision.says.abstains = true;
         return true;
     }
 

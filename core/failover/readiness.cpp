@@ -127,10 +127,12 @@ std::optional<Alert> assess_election(const View& view, const Policy& policy) {
     std::int64_t able = 0;
     for (const auto& node : view.nodes) {
         const bool abstains = word_of(node.node, view, policy).value_or(Word{}).abstains;
+        const bool is_promotable = !policy.find(node.node)->nofailover;
         // A server that is starting or being repaired takes part soon.
-        if (!abstains && (can_vote(node, view, policy) || node.reach == Reach::rejecting)) ++able;
+        const bool takes_part = can_vote(node, view, policy) || node.reach == Reach::rejecting;
+        if (takes_part && !abstains && (is_promotable || counts_nodes(policy))) ++able;
 
-        const bool is_candidate = accepts_as(Role::standby, node) && !policy.find(node.node)->nofailover;
+        const bool is_candidate = accepts_as(Role::standby, node) && is_promotable;
         if (is_candidate && (best == nullptr || better(node, *best, policy))) best = &node;
     }
 

@@ -1,5 +1,6 @@
 // The newest WAL is left only on a standby that is never promoted: c. The local candidate b gets it from there.
 #include "failover/decide.hpp"
+#include "failover/readiness.hpp"
 #include "strict_cluster.hpp"
 
 namespace pgcm::failover::repair_from_standby_test {
@@ -293,6 +294,24 @@ TEST_F(Relaxed, ALaterTimelineIsFollowedWhetherOrNotTheCandidateHasSeenItsPrimar
 
     policy.nodes[1].nofailover = true;
     EXPECT_EQ(decide().actions, nothing);
+}
+
+TEST_F(Relaxed, ALaterTimelineThatDoesNotArriveRaisesTheAlert) {
+    give_c_a_later_timeline();
+    wait(*state.no_primary_since + policy.primary_start_timeout - 1ms - view.at);
+    EXPECT_FALSE(status().abstains);
+    EXPECT_FALSE(assess_election(view, policy));
+
+    wait(1ms);
+    EXPECT_TRUE(status().abstains);
+    EXPECT_EQ(decide().actions, follows_c);
+    says("b", "abstains");
+    EXPECT_EQ(assess_election(view, policy).value().node, called("b"));
+
+    // Under strict, such a standby gives one of the promises.
+    policy.sync_strict = true;
+    says("b", "promises");
+    EXPECT_FALSE(assess_election(view, policy));
 }
 
 TEST_F(Relaxed, ALaterTimelineWithoutItsMarkerMayBeOfAPromotionThatNobodyFollowed) {
