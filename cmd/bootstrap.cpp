@@ -128,7 +128,7 @@ Command add_init(CLI::App& app, Options& options) {
     durabilities.reserve(enum_names<config::Durability>.size());
     for (const auto& [value, name] : enum_names<config::Durability>) durabilities.emplace_back(name, value);
     add_choice(*command, "--durability", flags->request.durability, durabilities,
-               "auto (default: strict from three nodes on), strict, relaxed or async")
+               "adaptive (default), auto, strict, relaxed or async")
         ->type_name("MODE");
     add_etcd_options(*command, flags->request.etcd);
     flags->add_to(*command, true);

@@ -46,7 +46,8 @@ Result<void> check_durability_applies(const config::Config& next, const KeyValue
     };
     const bool is_async = next.durability == config::Durability::async;
     const bool wants_strict = !is_async && next.durability != config::Durability::relaxed;
-    if (next.sources.given.contains("sync.strict") && policy.sync_strict != wants_strict)
+    const bool is_adaptive = next.durability == config::Durability::adaptive;
+    if (next.sources.given.contains("sync.strict") && (policy.sync_strict != wants_strict || is_adaptive))
         return overridden_by("sync.strict");
     if (policy.sync_mode == SyncMode::off || (is_async && policy.sync_mode != SyncMode::automatic))
         return overridden_by("sync.mode");

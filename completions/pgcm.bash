@@ -64,7 +64,7 @@ _pgcm() {
         --format) _pgcm_offer "$cur" < <(printf '%s\n' libpq uri jdbc asyncpg); return ;;
         --color) _pgcm_offer "$cur" < <(printf '%s\n' auto always never); return ;;
         --method) _pgcm_offer "$cur" < <(printf '%s\n' auto rewind basebackup pgbackrest barman); return ;;
-        --durability) _pgcm_offer "$cur" < <(printf '%s\n' auto strict relaxed async); return ;;
+        --durability) _pgcm_offer "$cur" < <(printf '%s\n' auto strict relaxed async adaptive); return ;;
         --addresses)
             compopt -o nospace 2>/dev/null  # =HOST follows
             _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config")

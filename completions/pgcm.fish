@@ -120,7 +120,7 @@ complete -c pgcm -n '__pgcm_at init' -l etcd-cert -r -F -d 'Client certificate f
 complete -c pgcm -n '__pgcm_at init' -l etcd-key -r -F -d 'Key of that certificate'
 complete -c pgcm -n '__pgcm_at init' -l etcd-auth-file -r -F -d 'File with the user and password for etcd'
 complete -c pgcm -n '__pgcm_at init' -l http-port -x -d 'HTTP port of the agents'
-complete -c pgcm -n '__pgcm_at init' -l durability -x -a 'auto strict relaxed async' -d 'When commits wait for a standby'
+complete -c pgcm -n '__pgcm_at init' -l durability -x -a 'auto strict relaxed async adaptive' -d 'When commits wait for a standby'
 complete -c pgcm -n '__pgcm_at init' -l restart -d 'Restart the server if needed, disconnecting its clients'
 complete -c pgcm -n '__pgcm_at settings' -l reset -x -d 'Remove a parameter'
 complete -c pgcm -n '__pgcm_at settings' -l restart -d 'Follow with a rolling restart if a parameter requires it'

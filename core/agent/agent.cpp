@@ -12,6 +12,7 @@
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/switchover_cascade.hpp"
+#include "failover/sync_record.hpp"
 #include "model/agent_status.hpp"
 #include "node/child_call.hpp"
 #include "os/files.hpp"
@@ -167,9 +168,7 @@ failover::Output Agent::step(failover::Learned learned) {
     if (output.turn && node_checker_) node_checker_->observe(output.turn->view, working_ > 0 || output.begin);
     if (output.state) write_state(*output.state);
     if (options_.for_real()) {
-        const auto limit = config_.policy.suspect_after;
-        const bool closely = failover_.state().by_promises;
-        observer_.prober().beat(closely ? std::optional(monitor::Heartbeat{limit / 5, limit}) : std::nullopt);
+        observer_.prober().beat(heartbeat());
         host_checks_->refresh(began);
         observer_.prober().say(status_message());
     }
@@ -180,6 +179,16 @@ failover::Output Agent::step(failover::Learned learned) {
     schedule(output.wake_at);
     if (output.turn) around_.turns.add(around_.clock.now() - began);
     return output;
+}
+
+std::optional<monitor::Heartbeat> Agent::heartbeat() const {
+    const auto& policy = config_.policy;
+    if (!failover_.state().by_promises) return std::nullopt;
+    if (!policy.sync_adaptive || !failover_.state().serving_since)
+        return monitor::Heartbeat{policy.suspect_after / 5, policy.suspect_after};
+
+    const auto limit = failover::standby_suspected_after(policy);
+    return monitor::Heartbeat{limit / 5, limit, failover::other_node(*config_.local, *last_view_).node};
 }
 
 void Agent::publish(const failover::Turn& turn) {

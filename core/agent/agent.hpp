@@ -60,6 +60,7 @@ class Agent {
 
     View look();
     std::string status_message() const;
+    std::optional<monitor::Heartbeat> heartbeat() const;
     void publish(const failover::Turn& turn);
     void queue_probe_result(bool changed);
     void write_state(const State& state);

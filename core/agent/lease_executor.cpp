@@ -1,5 +1,9 @@
 #include "agent/lease_executor.hpp"
 
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/post.hpp>
+
 namespace pgcm::agent {
 
 LeaseExecutor::LeaseExecutor(asio::io_context& io, const config::Config& config, const AgentContext& around,
@@ -21,7 +25,10 @@ LeaseExecutor::LeaseExecutor(asio::io_context& io, const config::Config& config,
                   else
                       reply.trouble = std::move(answer.error().what);
                   tell_(std::move(reply));
-              }) {}
+              }) {
+    if (config.policy.sync_adaptive)
+        record_store_ = RecordStore::open(io.get_executor(), config, resolver, around_.clock);
+}
 
 Result<void> LeaseExecutor::start() {
     if (around_.guard != nullptr) around_.guard->record_stops_in(config_.state_dir, config_.local->str());
@@ -36,6 +43,8 @@ Result<void> LeaseExecutor::start() {
 }
 
 void LeaseExecutor::stop() {
+    stopping_ = true;
+    cancel_record_.emit(asio::cancellation_type::terminal);
     voters_.stop();
     port_.clear();
 }
@@ -45,10 +54,29 @@ void LeaseExecutor::carry_out(const failover::Output& output) {
     if (output.turn) feed(failover_.state().serving_since.has_value());
     if (output.lease_file) write(*output.lease_file);
     for (const auto& [voter, ask] : output.ask) voters_.ask(voter, ask);
+    if (output.record) exchange(*output.record);
     for (const auto& node : output.check_death)
         voters_.check_death(node, [this, node](BootTime asked, bool dead) {
             tell_(failover::DeathChecked{node, asked, dead});
         });
+}
+
+void LeaseExecutor::exchange(failover::RecordRequest request) {
+    if (dry_run_ && !request.replacement.empty()) return asio::post(io_, [this] { tell_(failover::RecordReplied{}); });
+
+    const auto ended = [this](const std::exception_ptr& bug, const Result<std::string>& record) {
+        if (stopping_) return;
+        if (bug) std::rethrow_exception(bug);
+
+        const auto trouble = record ? "" : record.error().what;
+        if (std::exchange(record_trouble_, trouble) != trouble && !record)
+            around_.log.say(node::Level::warning, "lease", trouble);
+        // The next request may begin at once: only when this coroutine has left the cancellation signal.
+        const failover::RecordReplied reply{record ? std::optional{*record} : std::nullopt};
+        asio::post(io_, [this, reply] { tell_(reply); });
+    };
+    asio::co_spawn(io_, record_store_->exchange(std::move(request)),
+                   asio::bind_cancellation_slot(cancel_record_.slot(), ended));
 }
 
 void LeaseExecutor::warm_up(const NodeName& except) {

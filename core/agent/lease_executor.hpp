@@ -1,7 +1,8 @@
 #pragma once
-// Carries out what Failover wants of the lease: the voters' sessions, the guard, the lease file, the watchdog device,
-// the agent's port.
+// Carries out what Failover wants of the lease: the voters' sessions, the sync record, the guard, the lease file, the
+// watchdog device, the agent's port.
 
+#include "agent/record_store.hpp"
 #include "agent/voter_sessions.hpp"
 #include "config/members.hpp"
 #include "failover/failover.hpp"
@@ -53,6 +54,7 @@ class LeaseExecutor {
     void guard(const std::optional<failover::GuardTimes>& times);
     void write(const failover::LeaseFile& file);
     void feed(bool serves);
+    void exchange(failover::RecordRequest request);
 
     asio::io_context& io_;
     const config::Config& config_;
@@ -65,6 +67,10 @@ class LeaseExecutor {
     AgentPort port_;
     std::optional<Watchdog> watchdog_;
     std::string watchdog_trouble_;
+    std::unique_ptr<RecordStore> record_store_;  // only with Policy::sync_adaptive
+    asio::cancellation_signal cancel_record_;
+    std::string record_trouble_;
+    bool stopping_ = false;
 };
 
 // Starts the guard of this node, armed for what the last agent left, and ends that agent's own. Blocks for a moment.

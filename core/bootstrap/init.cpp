@@ -110,14 +110,27 @@ class Init {
     bool creates_cluster() const { return !keeps_configuration_ && !request_.adopt && state_.standbys.empty(); }
 
     output::Guarantee guarantee() const {
-        auto now = output::guarantee_of(config_.policy, std::stoi("0" + server_.version));
+        auto now = output::guarantee_of(config_.policy, major_version());
         if (!keeps_configuration_ && config_.durability == config::Durability::automatic)
             now.text += "; with three nodes, no acknowledged commit is lost";
+        if (!keeps_configuration_ && config_.durability == config::Durability::adaptive)
+            now.text += "; with three nodes, or two and a third vote, no acknowledged commit is lost";
         return now;
+    }
+
+    int major_version() const { return std::stoi("0" + server_.version); }
+
+    // Adaptive durability needs a failover by promises.
+    config::Durability default_durability() const {
+        constexpr int first_with_promises = 13;
+        return major_version() >= first_with_promises ? config::Durability::adaptive : config::Durability::automatic;
     }
 
     Result<void> check_requested_durability() const {
         if (!request_.durability) return {};
+        if (request_.durability == config::Durability::adaptive && default_durability() != request_.durability)
+            return fail(ErrorCode::usage, "--durability adaptive needs PostgreSQL 13 or later",
+                        "use --durability auto");
         if (keeps_configuration_ && request_.durability != config_.durability)
             return fail(ErrorCode::usage, "--durability cannot change an existing cluster",
                         fmt::format("pgcm config set cluster.durability={}", name_of(*request_.durability)));
@@ -273,8 +286,8 @@ class Init {
 
         std::string durability;
         if (request_.durability || creates_cluster())
-            durability = fmt::format("durability = \"{}\"\n",
-                                     name_of(request_.durability.value_or(config::Durability::automatic)));
+            durability =
+                fmt::format("durability = \"{}\"\n", name_of(request_.durability.value_or(default_durability())));
 
         auto text = fmt::format(
             "# Created by `pgcm init`; see pgcm.toml(5). Change nodes with `pgcm join`, `pgcm alter` and `pgcm "

@@ -16,7 +16,7 @@ struct SetUpRequest {
     bool adopt = false;       // only a server that runs
     bool restart = false;     // also while clients are connected
     bool dry_run = false;
-    std::optional<config::Durability> durability{};  // empty: automatic, unless the cluster is adopted
+    std::optional<config::Durability> durability{};  // empty: adaptive where possible, unless the cluster is adopted
     config::Etcd etcd{};                             // of a new cluster
     commands::Progress progress{};                   // may be empty
     commands::Agree agree{};                         // may be empty

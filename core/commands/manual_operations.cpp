@@ -318,6 +318,10 @@ class Command {
         if (!accepts_as(Role::primary, *local))
             co_return fail(ErrorCode::refused, config_.local->str() + " is not a running primary (not_primary)",
                            "run it on the primary's host");
+        if (config_.policy.sync_adaptive)
+            co_return fail(ErrorCode::refused,
+                           "with adaptive durability only the agent changes synchronous_standby_names",
+                           "sudo systemctl start pgcm-watch");
         // Whoever calls this by hand does not wait for degrade_after.
         State state;
         state.unsynced_since = BootTime{};

@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <boost/asio/experimental/awaitable_operators.hpp>
-#include <boost/asio/this_coro.hpp>
-
 #include "postgres/role_settings.hpp"
 
 namespace pgcm::commands {
@@ -39,37 +36,6 @@ asio::awaitable<Result<void>> replace_membership(server::ServerConnection& prima
 
     std::string text = config::setting_text(members);
     co_return co_await server::keep_role_setting(primary, postgres::members_setting, std::move(text));
-}
-
-// With a fast standby the wait is over in microseconds, so a loop in the server watches for it. Only a transaction that
-// has written WAL waits, and any role may create a large object.
-asio::awaitable<Result<bool>> does_commit_wait(server::ServerConnection& primary) {
-    using namespace asio::experimental::awaitable_operators;
-    constexpr milliseconds commit_timeout = 1s;
-    auto writer = primary.sibling(co_await asio::this_coro::executor);
-    const auto pid = co_await writer.get(
-        "test a commit on",
-        "SELECT pg_catalog.pg_backend_pid(); SET synchronous_commit = on; SET default_transaction_read_only = off");
-    if (!pid) co_return fail(pid.error());
-
-    auto watch = primary.ask(fmt::format(R"(DO $$ BEGIN
-  WHILE NOT EXISTS (SELECT FROM pg_stat_get_activity({}) WHERE wait_event = 'SyncRep') LOOP
-    IF clock_timestamp() > now() + interval '300 ms' THEN RAISE no_data_found; END IF;
-  END LOOP;
-END $$)",
-                                         pid->single().value_or("")));
-    auto commit = writer.ask(
-        "DO $$ BEGIN FOR i IN 1..5 LOOP"
-        " PERFORM pg_sleep(0.02), lo_unlink(lo_creat(-1)); COMMIT; END LOOP; END $$",
-        commit_timeout);
-    const auto [watched, committed] = co_await (std::move(watch) && std::move(commit));
-    if (watched) co_return true;
-
-    constexpr std::string_view no_data_found = "P0002";
-    if (watched.error().sqlstate == no_data_found && committed) co_return false;
-    if (!committed && committed.error().reach == Reach::stalled) co_return false;
-    co_return fail(postgres::to_error(committed ? watched.error() : committed.error(),
-                                      "could not test a commit on " + primary.called()));
 }
 
 // Its standby may still stream: then the slot is in use, and taken the moment it is free again.

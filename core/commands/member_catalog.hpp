@@ -12,8 +12,6 @@ asio::awaitable<Result<config::Members>> read_membership(server::ServerConnectio
 // Error: busy, if the primary has a version newer than `known`.
 asio::awaitable<Result<void>> replace_membership(server::ServerConnection& primary, std::string cluster, Edition known,
                                                  config::Members members);
-// Whether a commit was seen to wait for a synchronous standby. It may go on waiting.
-asio::awaitable<Result<bool>> does_commit_wait(server::ServerConnection& primary);
 asio::awaitable<Result<void>> drop_member_slot(server::ServerConnection& primary, std::string slot);
 
 }  // namespace pgcm::commands

@@ -44,7 +44,9 @@ std::string consequences(const Policy& before, const Policy& after) {
 
     const auto old_count = failover::guaranteed_standbys(SyncRules::of(before));
     const auto new_count = failover::guaranteed_standbys(SyncRules::of(after));
-    if (new_count > old_count)
+    if (after.sync_adaptive && !before.sync_adaptive)
+        text += "\nEvery commit will wait for the standby, unless the third voter has recorded that it is out of sync.";
+    else if (new_count > old_count || (new_count > 0 && before.sync_adaptive && !after.sync_adaptive))
         text += fmt::format("\nEvery commit will wait for {} of the standbys, and block while fewer are available.",
                             new_count);
     else if (new_count == 0 && old_count > 0)

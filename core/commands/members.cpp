@@ -22,6 +22,7 @@
 #include "node/pooler/console.hpp"
 #include "operation/preconditions.hpp"
 #include "os/blocking.hpp"
+#include "server/synchronous_commit.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -254,6 +255,8 @@ class MembersCommand {
                     .drops_slot = request_.removes && !config_.server.slot.empty(),
                     .timeout = config_.command_timeout,
                     .tests_logins = has_new_witness() || has_new_etcd()};
+        if (target_.durability == config::Durability::adaptive)
+            planned_.least_protocol = failover::protocol_with_adaptive;
         change_.emplace(planned_);
         return {};
     }
@@ -413,7 +416,7 @@ class MembersCommand {
         }
 
         if (std::holds_alternative<Change::TestCommit>(instruction)) {
-            const auto waits = co_await does_commit_wait(primary);
+            const auto waits = co_await server::does_commit_wait(primary);
             if (!waits) co_return fail(waits.error());
             if (*waits) change_->commit_waited();
         }

@@ -90,8 +90,9 @@ struct Hooks {
 enum class LogFormat { text, json };
 
 // The defaults of [sync]. automatic: strict from three synchronous nodes on, relaxed with fewer. strict: from two on.
-// relaxed: commits wait for a standby while there is one. async: they never wait.
-enum class Durability { automatic, strict, relaxed, async };
+// relaxed: commits wait for a standby while there is one. async: they never wait. adaptive: as automatic, but two nodes
+// with a third vote have Policy::sync_adaptive.
+enum class Durability { automatic, strict, relaxed, async, adaptive };
 
 // "sync.strict" and its value as TOML; see config/cluster_keys.hpp.
 using ClusterKeys = std::map<std::string, std::string>;

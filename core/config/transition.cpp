@@ -34,12 +34,13 @@ nlohmann::json sync_rules_json(const SyncRules& sync) {
     return {{"mode", name_of(sync.mode)},
             {"count", sync.count},
             {"strict", sync.strict},
-            {"never_degrades", sync.never_degrades}};
+            {"never_degrades", sync.never_degrades},
+            {"adaptive", sync.adaptive}};
 }
 
 SyncRules read_sync_rules(const nlohmann::json& sync) {
     return {from_name<SyncMode>(sync.at("mode").get<std::string>()).value(), sync.at("count"), sync.at("strict"),
-            sync.at("never_degrades")};
+            sync.at("never_degrades"), sync.value("adaptive", false)};
 }
 
 NodeName read_member_name(const nlohmann::json& name) {

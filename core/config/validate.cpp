@@ -215,9 +215,14 @@ void derive_sync(const Reader& reader, Config& config) {
     if (policy.sync_mode == SyncMode::off) return;
 
     const int nodes = config.synchronous_nodes();
-    const bool strict_by_durability = (config.durability == Durability::automatic && nodes >= 3) ||
-                                      (config.durability == Durability::strict && nodes >= 2);
-    if (!reader.given("sync.strict")) policy.sync_strict = strict_by_durability;
+    const bool is_adaptive = config.durability == Durability::adaptive;
+    if (!reader.given("sync.strict")) {
+        const bool has_third_vote = !config.witnesses.empty() || !etcd_voters(config).empty();
+        policy.sync_adaptive =
+            is_adaptive && nodes == 2 && config.leaders() == 2 && has_third_vote && policy.quorum == Quorum::majority;
+        policy.sync_strict = ((is_adaptive || config.durability == Durability::automatic) && nodes >= 3) ||
+                             (config.durability == Durability::strict && nodes >= 2) || policy.sync_adaptive;
+    }
     if (!policy.sync_strict) return;
 
     // Agents of an earlier release may read the same file, and all agents must derive the same values from it.

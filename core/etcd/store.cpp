@@ -120,8 +120,11 @@ asio::awaitable<Answer<Snapshot>> Store::read(BootTime deadline) {
 
 asio::awaitable<Answer<Updated>> Store::update(Update update, BootTime deadline) {
     const auto key = encoded(prefix_ + update.key);
-    const json unchanged{
-        {"key", key}, {"target", "MOD"}, {"result", "EQUAL"}, {"mod_revision", std::to_string(update.if_revision)}};
+    json unchanged{{"key", key}, {"target", update.if_value.empty() ? "MOD" : "VALUE"}, {"result", "EQUAL"}};
+    if (update.if_value.empty())
+        unchanged["mod_revision"] = std::to_string(update.if_revision);
+    else
+        unchanged["value"] = encoded(update.if_value);
     const json read_all{{"request_range", range()}};
     json change;
     if (update.value)

@@ -3,6 +3,7 @@
 //   vote/NAME    the lock of a vote, as JSON; it has an etcd lease
 //   members      a membership version; older ones get no vote
 //   owner        the system identifier of the cluster that has claimed the name
+//   sync         the sync record of two data nodes
 //   login/NODE   that node's agent has tested its access
 // Only the present revision is ever read, and nothing is watched, so compaction cannot affect pgcm.
 #include "etcd/client.hpp"
@@ -28,6 +29,7 @@ struct Snapshot {
 
 inline constexpr const char* members_key = "members";
 inline constexpr const char* owner_key = "owner";
+inline constexpr const char* sync_record_key = "sync";
 std::string vote_key(const NodeName& voter);
 std::string login_key(const NodeName& node);
 std::string key_prefix(std::string_view cluster);
@@ -39,6 +41,7 @@ struct Update {
     std::int64_t if_revision = 0;
     std::optional<std::string> value{};  // empty: delete it
     LeaseId lease = 0;                   // 0: the key does not expire
+    std::string if_value{};              // if not empty, the condition instead of the revision
 };
 
 struct Updated {

@@ -26,6 +26,7 @@ bool are_standbys_ready(const View& view, const State& state, const Policy& poli
         const bool is_healthy = status && status->promises && status->sick == Sickness::none;
         return is_healthy && node.replayed >= view.host->redo && policy.find(node.node)->synchronous;
     });
+    if (policy.sync_adaptive) return ready > 0;  // the election checks the sync record
     return ready >= promises_needed(view, state, policy) && ready > policy.synchronous_standbys();
 }
 

@@ -94,6 +94,8 @@ bool answers_rebuild(DecisionContext& context) {
 }
 
 void keep_sync_names(DecisionContext& context) {
+    if (adapt_sync_names(context)) return;
+
     auto names = sync_names(context.local, context.view, context.state, context.policy);
     context.decision.reasons.push_back(std::move(names.reason));
     if (names.look_again_at) context.look_again(*names.look_again_at);

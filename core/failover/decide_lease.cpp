@@ -9,6 +9,7 @@
 #include "failover/proxy_vote.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
+#include "failover/sync_record.hpp"
 #include "model/agent_status.hpp"
 
 namespace pgcm::failover {
@@ -253,6 +254,7 @@ void wish_during(DecisionContext& context, const std::string& operation) {
     if (context.state.hands_over_to) return wish(context, LeaseWishKind::hand_over, context.state.hands_over_to);
     if (context.state.serving_since) return;  // fences() has spoken
     const auto runs = [&](ActionKind kind) { return operation == name_of(kind); };
+    if (runs(ActionKind::set_sync_names) && will_lead_alone(context.state)) return wish_promised(context);
     // A server that is asked to promote itself, or started as a primary, becomes one when its replay ends, and asks
     // nobody.
     const bool was_primary = context.view.host && context.view.host->directory_role == DataDirectoryRole::primary;

@@ -12,6 +12,7 @@
 #include "failover/repair.hpp"
 #include "failover/sickness.hpp"
 #include "failover/sync_names.hpp"
+#include "failover/sync_record.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -244,6 +245,8 @@ Term term_to_ask(const DecisionContext& context, const Progress& own) {
     const bool was_promoted = state.promotes && local.timeline > state.promotes->from;
     auto others = std::max(bound_by_wal(state), state.promise ? state.promise->term : 0);
     if (was_promoted) others = bound_by(state);
+    if (const auto& record = state.sync_record; record && record->primary != local.node)
+        others = std::max(others, record->term);
     for (const auto* voter : view.voters()) {
         const auto& vote = voter->vote;
         if (vote && vote->holder != local.node) others = std::max(others, vote->term);
@@ -263,7 +266,7 @@ Term term_to_ask(const DecisionContext& context, const Progress& own) {
 bool has_promises(DecisionContext& context, const Progress& own, bool handed) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto needed = promises_needed(view, state, policy);
-    if (const auto missed = missed_by(context); !handed && missed < needed) {
+    if (const auto missed = missed_by(context); !handed && !policy.sync_adaptive && missed < needed) {
         context.say(Rule::primary_missed_by_few, {}, {{"missed_by", missed}, {"needed", needed}});
         return false;
     }
@@ -276,6 +279,7 @@ bool has_promises(DecisionContext& context, const Progress& own, bool handed) {
     context.decision.says.reached = own;
     const auto given = promised_to_us(term, own, view, policy);
     if (given >= needed) return true;
+    seek_third_promise(context);
     // To get the votes takes as long as to end the streams of those who have promised.
     if (handed || promised_at_all(term, view, policy) >= needed) wish_promised(context);
     if (const auto* unwatched = attached_unwatched(view, policy)) {
@@ -359,6 +363,7 @@ void say_word(DecisionContext& context) {
     word.repairing = context.under_lease() && is_under_repair(view, state);
     word.no_majority = is_without_majority(view, state, policy);
     word.stalls = state.stalls;
+    if (state.promises_kept && state.record_status != RecordStatus::lost) word.record = state.sync_record;
     const auto can = can_promise(view, policy);
     word.can_promise = can.value_or(state.by_promises);
     word.unsure = !can && !word.can_promise;
@@ -392,7 +397,10 @@ void say_word(DecisionContext& context) {
 
 bool is_superseded(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!state.by_promises || !accepts_as(Role::primary, local)) return false;
+    if (!accepts_as(Role::primary, local)) return false;
+    const auto& record = state.sync_record;
+    if (record && record->primary != local.node && term_of(local) && record->term > term_of(local)) return true;
+    if (!state.by_promises) return false;
     if (std::ranges::find(serving, &local) == serving.end()) return true;
     if (lost_to_promises(local, view, policy) == 0) return false;
     const auto left = std::ranges::count_if(view.nodes, [&](const Observation& node) {

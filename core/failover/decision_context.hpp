@@ -90,6 +90,13 @@ void promise_without_data(DecisionContext& context);
 // (contact.cpp).
 std::optional<BootTime> primary_expected_until(const DecisionContext& context);
 
+// --- two nodes and a third vote (decide_adaptive.cpp)
+
+// Keeps the sync record of the local primary true. Returns true if its commits are not to wait for the standby now.
+bool adapt_sync_names(DecisionContext& context);
+// The candidate asks the third voter for its promise, in the place of the other node's.
+void seek_third_promise(DecisionContext& context);
+
 // --- WAL that only a standby has which is never promoted (catch_up.cpp)
 
 // A cascaded standby acknowledges nothing to a primary, so this stream breaks no promise.

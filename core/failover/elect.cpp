@@ -8,6 +8,7 @@
 #include "failover/promises.hpp"
 #include "failover/sickness.hpp"
 #include "failover/sync_names.hpp"
+#include "failover/sync_record.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -78,6 +79,7 @@ Reasons hindrances(const Observation& node, const View& view, const State& state
     }
     if (state.by_promises) {
         // Those who promise tell what they have.
+        if (auto refusal = lacks_second_promise(node, view, state, policy)) reasons.push_back(std::move(*refusal));
     } else if (counts_nodes(policy)) {
         auto judged = judge_commits(node, view, state, policy);
         if (judged && judged->rule != Rule::standbys_enough) reasons.push_back(std::move(*judged));

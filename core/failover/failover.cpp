@@ -35,6 +35,8 @@ Failover::Failover(Policy policy, State remembered, LeaseRecord inherited, bool 
       inherited_unleased_(inherited.unleased_since) {
     state_.operation.reset();  // it ended with the last agent, and nothing would report its end to this one
     state_.rejoin_source.reset();
+    state_.record_status = RecordStatus::unknown;  // a write of the last agent may still be on its way
+    state_.standby_verified = false;
     state_.in_contact_at.reset();  // the time without an agent is no stall
     // The candidate may have been promoted with another term since.
     if (state_.promotes && state_.promotes->postmaster_pid == 0) state_.promotes.reset();
@@ -57,11 +59,14 @@ Output Failover::step(const Input& input) {
     // Before all nodes were looked at there is nothing to judge.
     const auto servers = input.view.servers();
     const bool all_seen = std::ranges::find(servers, Reach::unknown, &Observation::reach) == servers.end();
-    if (cause != nullptr && all_seen) turn(input, cause, out);
+    const bool turns = cause != nullptr && all_seen;
+    const bool is_first_turn = turns && !has_turned_;
+    if (turns) turn(input, cause, out);
     out.wake_at = look_again_at_;
     // Together with the probes, so that an idle primary's agent wakes once in a scan_period, not again for each voter.
     if (lease_ && state_.serving_since && std::holds_alternative<ScanPeriodOver>(input.learned)) lease_->renew_all(now);
     use_lease(input.view, out);
+    if (std::holds_alternative<ScanPeriodOver>(input.learned) || is_first_turn) read_record(out);
     return out;
 }
 
@@ -151,6 +156,7 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
     if (has_come_through(turn.view)) settle_what_helped(turn.decision);
     // A probe from before a repoint may show a stream from the candidate, while the node acknowledges to a primary.
     if (!is_outcome_unseen(turn.view)) promise(turn.decision, now);
+    if (turn.decision.records && !is_outcome_unseen(turn.view)) write_record(*turn.decision.records, input.random, out);
     say(with_timed_items(turn.decision.says, turn.view), now, out);
     auto actions = to_begin(turn.view, turn.decision);
     if (!actions.empty() && is_ready_for(actions.front(), turn.view)) {
@@ -230,10 +236,10 @@ void Failover::say(const Word& word, BootTime now, Output& out) {
     const auto before = std::exchange(said_, word);
     remark_ = remark_of(policy_, word);
     const auto news = [](const Word& status) {
-        return std::tuple{status.misses,    status.promoting,
-                          status.promise,   status.reached.has_value(),
-                          status.repairing, status.proxy_request.has_value(),
-                          status.proxy_vote};
+        return std::tuple{status.misses,     status.promoting,
+                          status.promise,    status.reached.has_value(),
+                          status.repairing,  status.proxy_request.has_value(),
+                          status.proxy_vote, status.record};
     };
     if (news(word) != news(before)) look(now, out);
 }
@@ -302,6 +308,8 @@ void Failover::begin(Action action, BootTime now, Output& out) {
         state_.rejoin_source = action.kind == ActionKind::rejoin ? action.node : std::nullopt;
         promotes_since_ = newest_seen_;
         began_at_ = now;
+        state_.standby_verified = false;
+        record_.verifying = state_.sync_record;
         if (action.kind == ActionKind::promote) {
             only_planned_ = state_.promotes && std::exchange(state_.promotes->only_planned, false);
             asked_for_ = false;
@@ -338,6 +346,8 @@ void Failover::end(const Action& action, const std::optional<Error>& error, Boot
         const bool attempt = action.kind == ActionKind::follow || action.kind == ActionKind::rejoin;
         if (attempt && state_.not_following_since) state_.not_following_since = now;
         if (attempt) state_.parted_from.reset();
+        state_.standby_verified = action.kind == ActionKind::verify_sync && record_.verifying == state_.sync_record;
+        if (action.kind == ActionKind::set_sync_names) settled(ActionKind::verify_sync);  // of an earlier return
     } else if (error->code == ErrorCode::parted && action.kind == ActionKind::follow) {
         state_.parted_from = action.node;
     } else if (error->code != ErrorCode::interrupted) {

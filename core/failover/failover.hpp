@@ -22,6 +22,13 @@ struct VoterRequest {
     VoterQuestion ask;
 };
 
+// To the third voter of two nodes: replace the sync record in one step if it is still `expected`, and show it.
+struct RecordRequest {
+    std::string expected;     // empty: there is none
+    std::string replacement;  // empty: only read
+    bool operator==(const RecordRequest&) const = default;
+};
+
 // --- what an agent can learn
 
 struct ScanPeriodOver {};
@@ -58,9 +65,12 @@ struct HookReplied {
 struct HandsOver {  // the local server is proven stopped, and this node has all of its WAL
     NodeName to;
 };
+struct RecordReplied {
+    std::optional<std::string> text;  // of the record afterwards; empty: no answer came
+};
 
 using Learned = std::variant<ScanPeriodOver, WokenUp, NodeSeen, HostSeen, VoterReplied, DeathChecked, LeaseFileWritten,
-                             StateWritten, ActionEnded, HookReplied, HandsOver>;
+                             StateWritten, ActionEnded, HookReplied, HandsOver, RecordReplied>;
 
 struct Input {
     // As everything stands at the moment View::at; View::lease is left empty.
@@ -91,6 +101,7 @@ struct Output {
     std::optional<LeaseFile> lease_file;  // to be written
     std::vector<VoterRequest> ask;        // each ends with a VoterReplied, but for QuestionKind::close
     std::vector<NodeName> check_death;    // each ends with a DeathChecked
+    std::optional<RecordRequest> record;  // ends with a RecordReplied
     std::optional<State> state;           // to be written; ends with a StateWritten
     // Ends with an ActionEnded. A fence begins at once, and abandons the action that runs.
     std::optional<Action> begin;
@@ -146,6 +157,7 @@ class Failover {
     const char* learn(const ActionEnded& ended, BootTime now, Output& out);
     const char* learn(const HookReplied& reply, BootTime now, Output& out);
     const char* learn(const HandsOver& hands_over, BootTime now, Output& out);
+    const char* learn(const RecordReplied& reply, BootTime now, Output& out);
 
     void turn(const Input& input, std::string cause, Output& out);
     Decision decide_on(View& view, double random);
@@ -174,6 +186,9 @@ class Failover {
     void tell_lease(const View& view);
     void judge_inheritance(const View& view);
     void remember_unleased(const View& view);
+
+    void read_record(Output& out);
+    void write_record(SyncRecord record, double random, Output& out);
 
     const Policy policy_;
     const bool acts_;
@@ -217,6 +232,15 @@ class Failover {
     int inherited_postmaster_;
     std::optional<BootTime> inherited_unleased_;
     bool inheritance_judged_ = false;
+
+    struct RecordExchange {
+        bool is_asking = false;
+        bool is_write_wanted = false;         // by a decision since the last answer
+        std::string shown;                    // by the last answer
+        std::optional<SyncRecord> sent;       // the latest write
+        std::optional<SyncRecord> verifying;  // known when the last action began
+    };
+    RecordExchange record_;
 };
 
 }  // namespace pgcm::failover

@@ -4,6 +4,7 @@
 
 #include "failover/lease_validity.hpp"
 #include "failover/promises.hpp"
+#include "failover/sync_record.hpp"
 #include "model/assert.hpp"
 
 namespace pgcm::failover {
@@ -54,6 +55,12 @@ void assert_invariants(const View& view, const State& state, const Policy& polic
     if (decides_to(decision, ActionKind::start) && view.host->directory_role == DataDirectoryRole::primary)
         assert_leased(view, policy, decision);
     assert_promises(view, state, decision);
+
+    // PROTOCOL.md, "Two nodes and a third vote".
+    const bool stops_waiting =
+        std::ranges::count(decision.actions, Action{ActionKind::set_sync_names, view.local, ""}) > 0;
+    PGCM_ASSERT(!policy.sync_adaptive || !stops_waiting || will_lead_alone(state) ||
+                may_commit_alone(state, term_of(*view.local_node())));
 
     // A fence waits for no other action, and only a fence interrupts an operation.
     const bool fences = decides_to(decision, ActionKind::fence);

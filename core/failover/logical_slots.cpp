@@ -44,7 +44,8 @@ void keep_standby_slots(DecisionContext& context) {
     if (wanted == current) return;
     // Subscribers wait for the last standby like commits do.
     const auto give_up_at = state.unsynced_since.value_or(view.at) + policy.sync_degrade_after;
-    if (wanted.empty() && policy.sync_strict) return;
+    const bool commits_alone = policy.sync_adaptive && local.synchronous_standby_names.value_or("").empty();
+    if (wanted.empty() && policy.sync_strict && !commits_alone) return;
     if (wanted.empty() && view.at < give_up_at) return context.look_again(give_up_at);
     context.say(Rule::standby_slots_change, local.node, {{"from", current}, {"to", wanted}});
     context.act(ActionKind::set_standby_slots, local.node, wanted);

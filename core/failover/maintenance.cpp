@@ -31,7 +31,7 @@ std::string against_maintenance(const View& view, const Policy& policy, const No
         const bool would_lead = primary_stays ? leader.name == serving.front()->node : stays_to_lead(leader);
         return would_lead && synchronous >= policy.synchronous_standbys();
     };
-    if (counts_nodes(policy) && std::ranges::none_of(policy.nodes, could_commit))
+    if (counts_nodes(policy) && !policy.sync_adaptive && std::ranges::none_of(policy.nodes, could_commit))
         return "too few synchronous standbys would be left, and commits would block (sync.strict)";
     return {};
 }

@@ -3,6 +3,7 @@
 #include "failover/elect.hpp"
 #include "failover/logical_slots.hpp"
 #include "failover/promises.hpp"
+#include "failover/sync_record.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -172,6 +173,8 @@ Reasons against_switchover(const View& view, const State& state, const Policy& p
     if (target == nullptr || policy.find(to) == nullptr) return {{Rule::not_standby, to, {}}};
     if (to == primary.node) return {{Rule::primary_healthy, to, {}}};
     auto against = against_target(policy, primary, *target);
+    if (against.empty())
+        if (auto refusal = lacks_second_promise(*target, view, state, policy)) against.push_back(std::move(*refusal));
     if (auto pause = paused(view, state)) against.push_back(std::move(*pause));
     if (!policy.managed) against.push_back({Rule::not_managed, primary.node, {}});
     // The primary's own server gives no vote while it is stopped.

@@ -7,6 +7,7 @@
 #include "failover/promises.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
+#include "failover/sync_record.hpp"
 #include "model/sync_set.hpp"
 
 namespace pgcm::failover {
@@ -15,6 +16,7 @@ namespace {
 // Fitted to tests/bench/network.
 constexpr milliseconds promotion_time = 350ms;
 constexpr int round_trips_per_failover = 20;
+constexpr int round_trips_to_continue_alone = 4;
 
 bool share_address(const Observation& one, const Observation& other) {
     return one.node == other.node || (!one.host.empty() && one.host == other.host && one.port == other.port);
@@ -96,13 +98,20 @@ class LossAnalysis {
         const auto confirms = [&](const Observation& node) {
             return is_streaming_standby(node) && may_be_waited_for(node.node, primary_.node, policy_);
         };
-        if (policy_.sync_strict || policy_.sync_mode == SyncMode::off) {
+        if (can_continue_alone()) {
+            outlook_.outage = policy_.suspect_after + round_trips_to_continue_alone * longest_round_trip();
+        } else if (policy_.sync_strict || policy_.sync_mode == SyncMode::off) {
             require(Rule::commits_would_wait, primary_, nodes(), names->count, confirms);
             // With FIRST, commits wait for the lost standby until wal_sender_timeout.
             if (is_first_standby()) outlook_.outage.reset();
         } else if (is_first_standby() || std::ranges::count_if(view_.nodes, confirms) < names->count) {
             outlook_.outage = policy_.sync_degrade_after + policy_.scan_period + policy_.probe_timeout;
         }
+    }
+
+    bool can_continue_alone() const {
+        const auto record = record_trusted_by(primary_.node, view_, {}, policy_);
+        return policy_.may_continue_alone() && record && record->state != SyncState::unverified;
     }
 
     bool is_first_standby() const {
@@ -170,7 +179,7 @@ class LossAnalysis {
             return is_streaming_standby(node) && has_agent(node, view_, policy_) &&
                    is_logged_in(node, candidate, view_);
         };
-        if (counts_nodes(policy_))
+        if (counts_nodes(policy_) && !policy_.sync_adaptive)
             require(Rule::standbys_missing, candidate, nodes(),
                     state.by_promises ? promises_needed(after, state, policy_) : nodes_needed(after, state, policy_),
                     takes_part);
@@ -184,6 +193,7 @@ class LossAnalysis {
 
     // For a commit after its promotion.
     std::int64_t standbys_needed_by(const Observation& candidate) const {
+        if (policy_.may_continue_alone()) return 0;
         if (counts_nodes(policy_)) return std::min(policy_.synchronous_standbys(), confirming_standbys(policy_));
         const auto names = read_sync_names(candidate.synchronous_standby_names.value_or(""));
         return policy_.sync_mode == SyncMode::off && names ? names->count : 0;
@@ -270,7 +280,8 @@ int configured_tolerance(const Policy& policy) {
 
     // An election needs all nodes but `count`, and the new primary needs `count` standbys for its commits.
     const int count = policy.synchronous_standbys();
-    if (counts_nodes(policy)) most = std::min({most, count, confirming_standbys(policy) - count});
+    if (counts_nodes(policy) && !policy.may_continue_alone())
+        most = std::min({most, count, confirming_standbys(policy) - count});
     return std::max(most, 0);
 }
 

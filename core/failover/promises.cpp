@@ -4,6 +4,7 @@
 
 #include "failover/repair.hpp"
 #include "failover/sync_names.hpp"
+#include "failover/sync_record.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -178,6 +179,8 @@ void note_candidate(State& state, const View& view, const Policy& policy) {
 }
 
 std::int64_t promises_needed(const View& view, const State& state, const Policy& policy) {
+    if (has_third_promise(state)) return 1;
+
     const auto nodes = policy.nodes.size();
     const auto needed = nodes_needed(view, state, policy);
     // With a majority of the nodes no two candidates get the same term. Of two nodes each has all that is acknowledged.
@@ -205,6 +208,7 @@ std::int64_t lost_to_promises(const Observation& local, const View& view, const 
 
 Term highest_term(const View& view, const State& state, const Policy& policy) {
     auto highest = std::max({bound_by(state), state.asked, policy.members.term});
+    if (state.sync_record) highest = std::max(highest, state.sync_record->term);
     for (const auto* voter : view.voters())
         highest = std::max({highest, voter->vote ? voter->vote->term : 0, voter->mark ? voter->mark->term : 0});
     if (!state.by_promises) return highest;

@@ -9,6 +9,7 @@
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
 #include "failover/sync_names.hpp"
+#include "failover/sync_record.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -79,6 +80,22 @@ Facts hba_difference(const Observation& standby, const Observation& primary) {
     return {};
 }
 
+// The agent of the node that is out of sync may be down, or may know only an older version.
+std::optional<Alert> out_of_sync_alert(const View& view, const Policy& policy) {
+    for (const auto& node : view.nodes) {
+        const auto record = record_trusted_by(node.node, view, {}, policy);
+        if (!record || record->state != SyncState::out_of_sync) continue;
+
+        const auto& standby = other_node(record->primary, view);
+        Facts facts{{"primary", record->primary.str()}, {"since", format_time(record->since)}};
+        const auto reached = position(standby), end = position(*view.find(record->primary));
+        if (reached) facts.push_back({"lsn", to_string(*reached)});
+        if (reached && end) facts.push_back({"lag_bytes", static_cast<std::int64_t>(bytes_between(*reached, *end))});
+        return Alert{AlertCode::out_of_sync, Severity::warning, standby.node, std::move(facts)};
+    }
+    return std::nullopt;
+}
+
 Alert planned_operation_alert(const PlannedSummary& planned) {
     Facts facts{{"title", planned.title}, {"by", planned.by}};
     if (planned.not_before && planned.step.empty()) {
@@ -95,6 +112,7 @@ Alert planned_operation_alert(const PlannedSummary& planned) {
 
 Alerts assess_readiness(const View& view, const Policy& policy) {
     Alerts alerts;
+    if (auto alert = out_of_sync_alert(view, policy)) alerts.push_back(std::move(*alert));
     for (const auto* node : view.servers()) {
         add_agent_alerts(*node, view, policy, alerts);
         if (policy.find_copy(node->node) == nullptr) add_durability_alert(*node, policy, alerts);
@@ -137,7 +155,9 @@ std::optional<Alert> assess_election(const View& view, const Policy& policy) {
     }
 
     const auto needed = counts_nodes(policy) ? nodes_needed(view, {}, policy) : 1;
-    if (best == nullptr || able >= needed) return std::nullopt;
+    if (best == nullptr) return std::nullopt;
+    if (policy.sync_adaptive && !against_third_promise(*best, view, {}, policy)) ++able;
+    if (able >= needed) return std::nullopt;
     return Alert{AlertCode::election_blocked, Severity::critical, best->node, {{"able", able}, {"needed", needed}}};
 }
 

@@ -21,7 +21,8 @@ std::string rules_of(const Policy& policy) {
                             policy.fence_margin.count());
     text += fmt::format(" sync.mode={}", name_of(policy.sync_mode));
     if (policy.sync_mode == SyncMode::off) return text;
-    return text + fmt::format(" sync.count={} sync.strict={}", policy.sync_count, policy.sync_strict);
+    text += fmt::format(" sync.count={} sync.strict={}", policy.sync_count, policy.sync_strict);
+    return policy.sync_adaptive ? text + " cluster.durability=adaptive" : text;
 }
 
 namespace {

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "failover/manual_checks.hpp"
+#include "failover/sync_record.hpp"
 #include "model/sync_set.hpp"
 
 namespace pgcm::failover {
@@ -80,7 +81,7 @@ std::int64_t fewest_standbys(const View& view, const State& state, const Policy&
 
 std::optional<Promise> promise(const View& view, const State& state, const Policy& policy) {
     const auto all = static_cast<std::int64_t>(policy.nodes.size());
-    if (counts_nodes(policy)) return Promise{all, fewest_standbys(view, state, policy)};
+    if (counts_nodes(policy)) return Promise{all, policy.sync_adaptive ? 0 : fewest_standbys(view, state, policy)};
     const auto set = read_sync_names(state.last_sync_names);
     if (!set) return std::nullopt;
     return Promise{set->all ? all : static_cast<std::int64_t>(set->names.size()) + 1, set->count};
@@ -117,13 +118,6 @@ std::int64_t outdone_by_it(const Observation& node, const View& view, const Stat
     });
 }
 
-// PostgreSQL takes no acknowledgement from such a standby.
-bool is_catching_up(const NodeName& standby, const Observation& primary) {
-    return std::ranges::any_of(primary.replicas.value_or(std::vector<Replica>{}), [&](const Replica& replica) {
-        return replica.application_name == application_name(standby) && replica.state == "catchup";
-    });
-}
-
 // Commits wait for a node in maintenance only as a last resort. Elections still count it as a synchronous standby, so
 // it can enter and leave the names at any time.
 Policy without_maintenance(Policy policy, const Observation& primary, const View& view) {
@@ -146,8 +140,15 @@ bool may_be_waited_for(const NodeName& standby, const NodeName& primary, const P
     return !policy.sync_elsewhere || leader == nullptr || node->site != leader->site;
 }
 
+bool is_catching_up(const NodeName& standby, const Observation& primary) {
+    return std::ranges::any_of(primary.replicas.value_or(std::vector<Replica>{}), [&](const Replica& replica) {
+        return replica.application_name == application_name(standby) && replica.state == "catchup";
+    });
+}
+
 std::optional<std::string> sync_names_when_primary(const NodeName& standby, const State& state, Policy policy) {
     if (!policy.sync_strict || policy.sync_mode == SyncMode::off) return std::nullopt;
+    if (will_lead_alone(state) && policy.may_continue_alone()) return "";
     const auto last = read_sync_names(state.last_sync_names).value_or(SyncSet{policy.sync_count, false, {}});
     policy.sync_count = std::min(policy.sync_count, last.count);
     return wanted_names(names_of(standby, policy, anyone), policy);

@@ -15,6 +15,8 @@ struct SyncNames {
 
 // By the configuration, whatever the standby does.
 bool may_be_waited_for(const NodeName& standby, const NodeName& primary, const Policy& policy);
+// PostgreSQL takes no acknowledgement from such a standby.
+bool is_catching_up(const NodeName& standby, const Observation& primary);
 
 // `primary` is the local node, accepting and out of recovery.
 SyncNames sync_names(const Observation& primary, const View& view, const State& state, const Policy& policy);

@@ -6,6 +6,7 @@
 #include "failover/sickness.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
+#include "failover/sync_record.hpp"
 #include "model/decision.hpp"
 
 namespace pgcm::failover {
@@ -118,7 +119,8 @@ void look_at_local(State& state, const View& view, const Policy& policy,
     const bool short_of = synchronous < policy.synchronous_standbys() ||
                           (policy.sync_mode == SyncMode::automatic && counts_on_silent(*local, view, policy));
     since(state.unsynced_since, accepts_as(Role::primary, *local) && short_of, view.at);
-    if (accepts_as(Role::primary, *local) && !state.unsynced_since) state.found_since.reset();
+    if (accepts_as(Role::primary, *local) && (!state.unsynced_since || may_commit_alone(state, term_of(*local))))
+        state.found_since.reset();
     const auto follows = [&](const Observation& primary) {
         const auto* copy = policy.find_copy(local->node);
         return streams(*local, copy != nullptr ? source_of(*copy, view, primary) : primary, policy);
@@ -199,6 +201,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     if (const auto* local = view.local_node(); local != nullptr && serving.size() == 1)
         note_upstream(state, *local, *serving.front(), policy);
     if (serving.size() == 1) drop_obsolete_promises(state, view, *serving.front(), policy);
+    track_sync_record(state, view, policy, serving.size() == 1 ? serving.front() : nullptr);
     note_release(state, view, policy);
     note_candidate(state, view, policy);
     state.by_promises = elects_by_promises(state, view, policy);
@@ -246,6 +249,7 @@ State durable_part(const State& state) {
     kept.promotes = state.promotes;
     if (kept.promotes) kept.promotes->only_planned = false;
     if (kept.tried) kept.tried->ended_at.reset();
+    kept.sync_record = state.sync_record;
     kept.memory_lost = state.memory_lost;
     return kept;
 }
@@ -263,7 +267,9 @@ bool worth_storing(const State& stored, const State& now) {
 }
 
 bool keeps_promises(const State& stored, const State& now) {
-    return stored.promise == now.promise && stored.asked == now.asked && stored.follows == now.follows;
+    const auto record_id = [](const State& state) { return state.sync_record.value_or(SyncRecord{}).id; };
+    return stored.promise == now.promise && stored.asked == now.asked && stored.follows == now.follows &&
+           record_id(stored) == record_id(now);
 }
 
 }  // namespace pgcm::failover

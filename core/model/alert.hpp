@@ -68,6 +68,7 @@ enum class AlertCode {
     configuration_rejected,
     upgrade_unfinished,
     virtual_ip_failed,
+    out_of_sync,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

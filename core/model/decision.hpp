@@ -137,6 +137,10 @@ enum class Rule {
     sync_strict_holds,
     sync_count_not_known,
     commits_would_wait,
+    continues_alone,
+    sync_record_changes,
+    sync_record_missing,
+    out_of_sync,
     // logical replication
     slots_not_synced,
     standby_slots_change,
@@ -171,6 +175,7 @@ enum class ActionKind {
     sync_slots,          // have the primary's logical slots here, without the slots `value` from before
     set_standby_slots,   // ALTER SYSTEM SET synchronized_standby_slots TO `value`
     stop,                // stop the local server, which is stuck; the rules then start it again or fail over
+    verify_sync,         // set the names `value`, and see that commits wait and that the standby `node` has all WAL
 };
 
 struct Action {
@@ -206,6 +211,7 @@ struct Decision {
     std::optional<BootTime> fence_at;       // when the local server must be fenced unless a later decision says other
     std::optional<Promise> promises;        // to be kept on disk; to the local node: it asks the others for that term
     Word says;                              // to the agents of the other nodes
+    std::optional<SyncRecord> records{};    // to be written on the third voter; Failover adds its ID and serial
     bool operator==(const Decision&) const = default;
 };
 

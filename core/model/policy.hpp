@@ -66,6 +66,8 @@ struct Policy {
     bool sync_strict = false;
     bool sync_elsewhere = false;  // commits wait only for standbys of other sites than the primary's
     milliseconds sync_degrade_after{5000};
+    // Strict with two nodes, but the primary continues alone once the first witness has recorded that.
+    bool sync_adaptive = false;
     bool operator==(const Policy&) const = default;
 
     // A node or a copy.
@@ -89,6 +91,9 @@ struct Policy {
             if (copy.votes) names.push_back(copy.name);
         return names;
     }
+    // During some changes of the membership, commits must go on waiting for their standbys.
+    static constexpr milliseconds never = std::chrono::years{1};
+    bool may_continue_alone() const { return sync_adaptive && sync_degrade_after < never; }
     // How many standbys a commit waits for, while there are so many.
     int synchronous_standbys() const { return sync_mode == SyncMode::automatic ? 1 : sync_count; }
 };

@@ -2,40 +2,15 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <cctype>
-#include <charconv>
+#include "model/status_text.hpp"
 
 namespace pgcm {
 namespace {
 
-// Plain letters stay; all else would have to be quoted in a comment.
-std::string plain(const NodeName& node) {
-    std::string out;
-    for (const char c : application_name(node)) {
-        const bool stays = std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '-' || c == '_' || c == '.';
-        out += stays ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-    return out;
-}
-
-template <class Number>
-std::optional<Number> read_number(std::string_view text) {
-    Number number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    return error == std::errc{} && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
-}
-
-std::pair<std::string_view, std::string_view> halves(std::string_view text, char separator) {
-    const auto at = text.find(separator);
-    if (at == std::string::npos) return {text, {}};
-    return {text.substr(0, at), text.substr(at + 1)};
-}
-
-std::optional<NodeName> read_node(std::string_view text, const std::vector<NodeName>& nodes) {
-    const auto node = std::ranges::find(nodes, text, plain);
-    return node == nodes.end() ? std::nullopt : std::optional(*node);
-}
+using status_text::halves;
+using status_text::plain;
+using status_text::read_node;
+using status_text::read_number;
 
 // The items whose value begins with "NUMBER:MILLISECONDS".
 void read_timed_item(Word& word, std::string_view key, Term number, std::string_view rest,
@@ -93,6 +68,7 @@ std::string text_of(const Word& word) {
         text += fmt::format(" proxy_vote={}:{}:{}", vote->request.term, vote->request.at.count(), plain(vote->to));
     if (word.no_majority) text += " no_majority";
     if (word.abstains) text += " abstains";
+    if (word.record) text += " record=" + to_string(*word.record);
     if (word.stalls.count != 0) text += fmt::format(" stalls={}:{}", word.stalls.count, word.stalls.longest.count());
     return text.substr(text.starts_with(' ') ? 1 : 0);
 }
@@ -119,6 +95,7 @@ Word read_word(std::string_view text, const std::vector<NodeName>& nodes) {
         if (key == "no_majority") word.no_majority = true;
         if (key == "abstains") word.abstains = true;
         if (key == "wal") word.reached = parse_progress(value);
+        if (key == "record") word.record = parse_sync_record(value, nodes);
         if (!term) continue;
 
         if (const auto to = key == "promise" ? read_node(rest, nodes) : std::nullopt)

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "model/lease.hpp"
+#include "model/sync_record.hpp"
 
 namespace pgcm {
 
@@ -79,6 +80,7 @@ struct Word {
     bool no_majority = false;  // it has not reached a majority of the voters for lease.ttl, so it cannot be elected
     bool abstains = false;     // an election with its help could lose commits
     Stalls stalls{};
+    std::optional<SyncRecord> record{};  // that it trusts, and has on disk
     bool operator==(const Word&) const = default;
 };
 

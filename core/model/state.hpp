@@ -114,6 +114,12 @@ struct State {
     Stalls stalls;
 
     bool promise_is_final = false;  // durable: `promise` replaced one that still bound the node, and is never released
+
+    // Two nodes and a third vote. The record is durable: the newest version that this agent knows of the one it trusts.
+    std::optional<SyncRecord> sync_record;
+    RecordStatus record_status = RecordStatus::unknown;
+    bool standby_verified =
+        false;  // since that version was read, commits were seen to wait and the standby to have all
     bool operator==(const State&) const = default;
 };
 

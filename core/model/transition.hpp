@@ -13,9 +13,12 @@ struct SyncRules {
     int count = 1;
     bool strict = false;
     bool never_degrades = false;  // commits wait as under sync.strict, but no election relies on that
+    bool adaptive = false;
     bool operator==(const SyncRules&) const = default;
 
-    static SyncRules of(const Policy& policy) { return {policy.sync_mode, policy.sync_count, policy.sync_strict}; }
+    static SyncRules of(const Policy& policy) {
+        return {policy.sync_mode, policy.sync_count, policy.sync_strict, false, policy.sync_adaptive};
+    }
 };
 
 struct Transition {
@@ -33,7 +36,8 @@ struct Transition {
         policy.sync_mode = sync.mode;
         policy.sync_count = sync.count;
         policy.sync_strict = sync.strict;
-        if (sync.never_degrades) policy.sync_degrade_after = std::chrono::years{1};
+        policy.sync_adaptive = sync.adaptive;
+        if (sync.never_degrades) policy.sync_degrade_after = Policy::never;
         if (!is_primary) policy.lease_ttl = std::max(policy.lease_ttl, standby_ttl);
     }
 };

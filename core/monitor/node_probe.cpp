@@ -313,7 +313,7 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
     // Of a server that has led only since: what kept its answer back was the network of this node, or its own.
     const bool answers = seen.reach == Reach::accepting || seen.reach == Reach::rejecting;
     const auto before = seen.reach == Reach::accepting ? std::exchange(known_as_, seen.role) : known_as_;
-    if (before != Role::primary || known_as_ != Role::primary)
+    if (before != known_as_ || !is_watched_as(known_as_))
         slowest_ = {}, unanswered_since_.reset();
     else if (had_session && answers)
         heard(std::max(seen.asked_at, sent_at_));  // a probe may take several statements
@@ -344,9 +344,13 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
     latest_ = std::move(seen);
 }
 
+bool NodeProbe::is_watched_as(Role role) const {
+    return role == Role::primary || (heartbeat_ && heartbeat_->standby == target_.node);
+}
+
 bool NodeProbe::beats() const {
     return heartbeat_ && !target_.witness && !target_.local && latest_.reach == Reach::accepting &&
-           latest_.role == Role::primary;
+           is_watched_as(latest_.role);
 }
 
 milliseconds NodeProbe::limit() const {
@@ -420,7 +424,7 @@ asio::awaitable<void> NodeProbe::watch(ScanSchedule scans, std::function<void(bo
         const auto before = latest_;
         probed_with_ = target_.remark;
         co_await observe(false);
-        is_writing_ = before.written != latest_.written;
+        is_writing_ = position(before) != position(latest_);
         if (stops_for_switchover(before, latest_))
             spared_until_ = clock_.now() + std::min(switchover_pause, timeout_ / 2);
         looked_(shows_news(before, latest_));

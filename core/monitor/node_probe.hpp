@@ -28,6 +28,7 @@ struct Heartbeat {
     // For each answer, those to looks included, in the place of the probe's own timeout. A server that has answered
     // late of late gets up to 3 s.
     milliseconds limit;
+    std::optional<NodeName> standby{};  // is watched in the same way
     bool operator==(const Heartbeat&) const = default;
 };
 
@@ -102,6 +103,7 @@ class NodeProbe {
     asio::awaitable<void> space_notifications();
     asio::awaitable<void> spare_server();
     asio::awaitable<void> space_probes();
+    bool is_watched_as(Role role) const;
     bool beats() const;
     milliseconds heartbeat_interval() const;
     milliseconds limit() const;

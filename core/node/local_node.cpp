@@ -16,6 +16,7 @@
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
 #include "server/data_directory/test_start.hpp"
+#include "server/synchronous_commit.hpp"
 
 namespace pgcm::node {
 namespace {
@@ -87,6 +88,7 @@ class LocalExecutor final : public ActionExecutor {
             case ActionKind::set_retry_interval:
             case ActionKind::set_replay_delay:
             case ActionKind::set_standby_slots: co_return co_await alter_system(site, action);
+            case ActionKind::verify_sync: co_return co_await verify_sync(site, action);
             case ActionKind::give_way: co_return co_await stop(site);
             case ActionKind::stop:
                 if (action.value == failover::orphaned_backends) co_return co_await kill_orphans(site);
@@ -334,6 +336,13 @@ class LocalExecutor final : public ActionExecutor {
         if (!stopped) co_return fail(stopped.error());
         if (waiting) before_restart_ = std::move(*waiting);
         co_return "the local server is stopped, and will be started";
+    }
+
+    asio::awaitable<Result<std::string>> verify_sync(server::Site& site, Action action) const {
+        if (dry_run_) co_return "would test a commit";
+        const auto verified = co_await server::verify_sync(site, *action.node, action.value);
+        if (!verified) co_return fail(verified.error());
+        co_return action.node->str() + " has every commit";
     }
 
     asio::awaitable<Result<std::string>> alter_system(server::Site& site, Action action) {

@@ -49,6 +49,16 @@ static void fields(JsonFields& f, Stalls& stalls) {
     f.required("longest_ms", stalls.longest);
 }
 
+static void fields(JsonFields& f, SyncRecord& record) {
+    f.required("id", record.id);
+    f.required("serial", record.serial);
+    f.required("state", record.state);
+    f.required("term", record.term);
+    f.required("primary", record.primary);
+    f.rare("lsn", record.lsn);
+    f.rare("since", record.since);
+}
+
 static void fields(JsonFields& f, Word& word) {
     f.optional("can_promise", word.can_promise);
     f.optional("promises", word.promises);
@@ -68,6 +78,7 @@ static void fields(JsonFields& f, Word& word) {
     f.rare("no_majority", word.no_majority);
     f.rare("abstains", word.abstains);
     f.rare("stalls", word.stalls);
+    f.rare("record", word.record);
 }
 
 static void fields(JsonFields& f, Promoted& promotion) {
@@ -176,6 +187,7 @@ void fields(JsonFields& f, Decision& decision) {
     f.ahead("fence_in_ms", decision.fence_at);
     f.optional("promises", decision.promises);
     f.optional("says", decision.says);
+    f.rare("records", decision.records);
 }
 
 void fields(JsonFields& f, OperationEvent& event) {
@@ -258,6 +270,9 @@ void fields(JsonFields& f, State& state) {
     f.rare("in_contact_age_ms", state.in_contact_at);
     f.rare("stalled_age_ms", state.stalled_at);
     f.rare("stalls", state.stalls);
+    f.rare("sync_record", state.sync_record);
+    f.rare("record_status", state.record_status);
+    f.rare("standby_verified", state.standby_verified);
 }
 
 static void fields(JsonFields& f, JournalRecord& record) {

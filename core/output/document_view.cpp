@@ -244,7 +244,10 @@ void fields(JsonFields& f, Policy& policy) {
     f.required("sync_strict", policy.sync_strict);
     f.rare("sync_elsewhere", policy.sync_elsewhere);
     f.period("sync_degrade_after_ms", policy.sync_degrade_after);
+    f.rare("sync_adaptive", policy.sync_adaptive);
     if (!f.reads()) return;
+    if (policy.sync_adaptive && (policy.nodes.size() != 2 || policy.witnesses.empty()))
+        throw WrongValue{"sync_adaptive", "needs two nodes and a witness"};
     std::set<NodeName> seen;
     for (const auto& node : policy.nodes) check_name(seen, node.name, "nodes");
     for (const auto& copy : policy.copies) check_name(seen, copy.name, "nodes");

@@ -62,6 +62,7 @@ std::string present_loss_clause(const Observation& primary, const View& view, co
 
     // '*' also matches clients that cannot be promoted.
     const auto names = read_sync_names(primary.synchronous_standby_names.value_or(""));
+    if (policy.sync_adaptive && !names) return "new commits are on the primary only";
     if (policy.sync_strict && (!names || names->all))
         return "commits can be lost until the primary's agent applies sync.strict";
     if (policy.sync_strict && !all_agents_are_strict(view))

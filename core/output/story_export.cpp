@@ -272,7 +272,7 @@ JournalRecord plain(const JournalRecord& record) {
 std::string untold(const JournalRecord& record) {
     const auto& [view, state, policy, jitter, decision, event] = record;
     if (state.tried || state.hands_over_to) return "a switchover";
-    if (state.by_promises) return "promises";
+    if (state.by_promises || policy.sync_adaptive) return "promises";
     if (!policy.copies.empty()) return "copies";
     if (std::ranges::any_of(view.nodes, [](const Observation& node) { return !node.failover_slots.empty(); }))
         return "logical replication";

@@ -222,6 +222,14 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::commits_would_wait,
      "commits on {node|the primary} would wait for synchronous standbys[: {within_reach} could stream][, {needed} "
      "needed]"},
+    {Rule::continues_alone, "{node|the primary} commits without its standby, which cannot be elected meanwhile"},
+    {Rule::sync_record_changes, "the sync record on {node|the third voter} changes[ to {to}]"},
+    {Rule::sync_record_missing,
+     "the third voter has no verified record that {node|the standby} is in sync; the primary's agent writes one while "
+     "that standby streams"},
+    {Rule::out_of_sync,
+     "{node|the standby} is recorded as out of sync; promoting it would lose the commits that {primary|the primary} "
+     "has acknowledged alone[ since {since}]"},
     {Rule::slots_not_synced,
      "{node|this standby} does not synchronize the failover slots of the primary yet[, and has stale ones of its own: "
      "{slots}][: primary_conninfo has no {missing}]"},
@@ -404,6 +412,10 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::virtual_ip_failed,
      "the virtual IP address may not follow the primary[: {message}]; check network.virtual_ip and the log of the "
      "agent on {node|each node}"},
+    {AlertCode::out_of_sync,
+     "{node|the standby} is out of sync and is not promoted automatically: a forced promotion would lose the commits "
+     "that {primary|the primary} has acknowledged alone[ since {since}][, after {lsn}][ ({lag_bytes} of WAL)]; start "
+     "both nodes and their agents, and it catches up"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({
@@ -429,6 +441,7 @@ constexpr auto actions = std::to_array<Sentence<ActionKind>>({
      "synchronize the failover slots of the primary to {node|the local standby}[, replacing its own {value}]"},
     {ActionKind::set_standby_slots, "set synchronized_standby_slots of {node|the local primary}[ to {value:q}]"},
     {ActionKind::stop, "stop the server of {node|this node}, which is stuck"},
+    {ActionKind::verify_sync, "verify that commits wait for {node|the standby}, and that it has all earlier ones"},
 });
 
 // A sentence for each enumerator, in the enum's order: a new one without words does not compile.

@@ -25,6 +25,7 @@ enum class TurnLock : std::int32_t {
     operation_record = 10,  // on the primary: somebody changes the planned operation
     operation_worker = 11,  // on the primary: a worker carries it out
     command = 12,           // on each server: a command changes the cluster
+    sync_record = 13,       // on a witness: an agent writes the sync record
 };
 // The arguments of PostgreSQL's functions for advisory locks, in parentheses.
 std::string lock_arguments(std::string_view cluster, TurnLock lock);

@@ -170,6 +170,13 @@ class PeerCluster:
     def kill_agents(self, node):
         signal_all(node.agents(), signal.SIGKILL)
 
+    def restart_host(self, node):
+        """Kills all of the node, and starts the tool there again."""
+        self.note_shared_memory(node.postmaster())
+        signal_all(node.processes(), signal.SIGKILL)
+        until(f"the end of {node.name}", lambda: not node.processes())
+        self.start_tool(node)
+
     # --- the end
 
     def note_shared_memory(self, pid):
@@ -293,6 +300,7 @@ class Repmgr(PeerCluster):
 class Patroni(PeerCluster):
     """ttl, loop_wait and retry_timeout at the least that Patroni takes; etcd with one member."""
     programs = ("/usr/bin/patroni", "/usr/bin/patronictl", "/usr/bin/etcd")
+    synchronous_mode = False
 
     def start_etcd(self):
         """Returns its members as HOST:PORT."""
@@ -311,12 +319,15 @@ class Patroni(PeerCluster):
         for node in self:
             self.put(node.dir / "patroni.yml", json.dumps(self.configuration(node, password)))
         for node in self:
-            self.start(node.name, "patroni.log", "/usr/bin/python3", "/usr/bin/patroni", node.dir / "patroni.yml")
+            self.start_tool(node)
             until(lambda: f"{node.name} answers: {node.role()}", lambda: node.role() in ("primary", "standby"))
+
+    def start_tool(self, node):
+        self.start(node.name, "patroni.log", "/usr/bin/python3", "/usr/bin/patroni", node.dir / "patroni.yml")
 
     def configuration(self, node, password):
         rest = f"127.0.0.1:{self.rest[node.name]}"
-        dynamic = {"ttl": 20, "loop_wait": 1, "retry_timeout": 3,
+        dynamic = {"ttl": 20, "loop_wait": 1, "retry_timeout": 3, "synchronous_mode": self.synchronous_mode,
                    "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": SETTINGS}}
         return {"scope": "peers", "name": node.name, "restapi": {"listen": rest, "connect_address": rest},
                 "etcd3": {"hosts": self.etcd_hosts}, "watchdog": {"mode": "off"},
@@ -338,7 +349,8 @@ class Patroni(PeerCluster):
     def is_ready(self):
         with HTTP.open(f"http://127.0.0.1:{self.rest['p1']}/cluster", timeout=2) as answer:
             members = json.load(answer)["members"]
-        return sorted(member["role"] for member in members) == ["leader"] + ["replica"] * (len(self.nodes) - 1) and \
+        standby = "sync_standby" if self.synchronous_mode else "replica"
+        return sorted(member["role"] for member in members) == ["leader"] + [standby] * (len(self.nodes) - 1) and \
             all(member["state"] in ("running", "streaming") for member in members)
 
     def switch_over(self, old):
@@ -376,7 +388,10 @@ class PgAutoFailover(PeerCluster):
         for node in self:
             self.run("/usr/bin/pg_autoctl", "create", "postgres", "--pgdata", node.data, "--pgport", node.port, "--pghost",
                      node.host, "--listen", node.host, "--name", node.name, "--monitor", uri, *common)
-            self.start(node.name, "keeper.log", "/usr/bin/pg_autoctl", "run", "--pgdata", node.data)
+            self.start_tool(node)
+
+    def start_tool(self, node):
+        self.start(node.name, "keeper.log", "/usr/bin/pg_autoctl", "run", "--pgdata", node.data)
 
     def monitor(self, text):
         with Session({"host": "127.0.0.1", "port": self.monitor_port, "user": "postgres", "dbname": "pg_auto_failover"}) as session:
@@ -390,7 +405,7 @@ class PgAutoFailover(PeerCluster):
 
     def is_ready(self):
         states = self.monitor("SELECT reportedstate::text, goalstate::text, health FROM pgautofailover.node ORDER BY 1")
-        return states == [("primary", "primary", 1), ("secondary", "secondary", 1), ("secondary", "secondary", 1)]
+        return states == [("primary", "primary", 1)] + [("secondary", "secondary", 1)] * (len(self.nodes) - 1)
 
     def switch_over(self, _):
         self.run("/usr/bin/pg_autoctl", "perform", "switchover", "--pgdata", self.dir / "other/data")

@@ -140,7 +140,7 @@ class Completions(unittest.TestCase):
     def test_each_value(self):
         """Of each flag that takes one, on each command; behind it the line goes on."""
         words = {"--color": ["auto", "always", "never"], "--method": ["auto", "rewind", "basebackup", "pgbackrest", "barman"],
-                 "--durability": ["auto", "strict", "relaxed", "async"],
+                 "--durability": ["auto", "strict", "relaxed", "async", "adaptive"],
                  "--format": ["libpq", "uri", "jdbc", "asyncpg"],
                  "--instance": ["sales", *(path.stem for path in pathlib.Path("/etc/pgcm").glob("*.toml")
                                            if path.stem != "pgcm")]}

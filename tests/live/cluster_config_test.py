@@ -12,7 +12,7 @@ class ClusterConfig(DefaultCluster):
     def init(self, cluster, node):
         """The file of an earlier release has no cluster.durability."""
         line = cluster.init(node)
-        node.toml.write_text(node.toml.read_text().replace('durability = "auto"\n', ""))
+        node.toml.write_text(node.toml.read_text().replace('durability = "adaptive"\n', ""))
         return line
 
     def config(self, *words, node=None):

@@ -168,6 +168,19 @@ class Etcd:
         """The value of the key, or an empty one."""
         return json.loads(self.ctl("get", f"/pgcm/{cluster}/vote/{voter}", "--print-value-only").expect(0).out or "{}")
 
+    def sync_record(self, cluster="main"):
+        """Its fields, or none."""
+        text = self.ctl("get", f"/pgcm/{cluster}/sync", "--print-value-only").expect(0).out.strip()
+        return text.split(",") if text else []
+
+    def freeze(self):
+        for member in self.running():
+            member.freeze()
+
+    def thaw(self):
+        for member in self.running():
+            member.thaw()
+
     def cut_from(self, node):
         """A node of a DebianCluster, until its "heal"."""
         for member in self.members:

@@ -73,14 +73,19 @@ class Check(Site):
 
         by_tool = check_with_unchanged("pgbackrest --stanza=main archive-get %f %p").expect(0).json["nodes"][0]
         self.assertIn("leaves restore_command unchanged", str(by_tool["warnings"]))
-        self.cluster.pgcm(node, "settings", "archive_command=cp %p /archive/%f", "--yes", seconds=120).expect(0)
-        check_with_unchanged("pgbackrest --stanza=main archive-get %f %p").expect(0)
         by_copy = check_with_unchanged("cp /archive/%f %p").expect(5).json["nodes"][0]
         self.assertIn("leaves restore_command unchanged", str(by_copy["problems"]))
 
         self.to_17("--set", "restore_command=cp /archive/17/%f %p").expect(0)
         self.settle()
         self.assertEqual(self.sql_in(node, "reports", "SHOW default_transaction_read_only"), [("on",)])
+
+    def test_only_the_unchanged_archive_command_is_judged(self):
+        node = self.alone()
+        restore = "restore_command=pgbackrest --stanza=main archive-get %f %p"
+        self.cluster.pgcm(node, "settings", "archive_mode=on", "archive_command=true /archive/15/%f", restore,
+                          "--restart", "--yes", seconds=120).expect(0)
+        self.to_17("--check", "--set", restore, "--set", "archive_command=true /archive/17/%f").expect(0)
 
     def test_logical_slot_that_is_behind(self):
         node = self.alone()

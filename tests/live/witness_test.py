@@ -1,34 +1,11 @@
 #!/usr/bin/python3
 """Two nodes made by `pgcm init` and `pgcm join`, and a witness that `pgcm witness` adds and removes."""
-import os
-import socket
-from pathlib import Path
-
-from local_cluster import LocalCluster, LocalNode
+from local_cluster import LocalCluster
 from processes import run
 from scenario import Scenario, main
 from waiting import until
+from witness_server import WitnessServer
 from writer import Writer
-
-
-class Witness(LocalNode):
-    """An unrelated server, prepared as in pgcm-witness(1): its role has no privileges."""
-
-    def __init__(self, cluster):
-        super().__init__("w", f"{cluster.subnet}.200", cluster)
-        cluster.former_nodes.append(self)  # so that it is stopped with the cluster
-        self.programs = Path(os.readlink(f"/proc/{cluster['p1'].postmaster()}/exe")).parent
-        with socket.create_server((self.host, 0)) as free:
-            port = free.getsockname()[1]
-        self.conninfo = f"host={self.host} port={port}"
-        self.execute("initdb", "--no-sync", "--auth-local=peer", "--auth-host=scram-sha-256")
-        self.execute("pg_ctl", "start", "-l", self.dir / "server.log", "-o", f"-h {self.host} -p {port} -k {self.dir}")
-        self.read_address()
-        verifier = cluster["p1"].value("SELECT rolpassword FROM pg_authid WHERE rolname = 'pgcm'")
-        self.psql(f"CREATE ROLE pgcm LOGIN PASSWORD '{verifier}'; CREATE DATABASE pgcm;")
-
-    def execute(self, program, *words):
-        run(*self.in_network(self.programs / program, "-D", self.data, *words)).expect(0)
 
 
 class Witnesses(Scenario):
@@ -40,7 +17,8 @@ class Witnesses(Scenario):
         line = cluster.init(first)
         cluster.start_agents(first)
         cluster.add_standbys(line, 1)
-        type(self).witness = Witness(cluster)
+        type(self).witness = WitnessServer(first, f"{cluster.subnet}.200")
+        self.addClassCleanup(self.witness.remove)
         return cluster
 
     def setUp(self):
@@ -141,7 +119,7 @@ class Witnesses(Scenario):
     def test_6_lost_witness_is_removed(self):
         self.ensure_witness()
         postmaster = self.primary.postmaster()
-        self.witness.execute("pg_ctl", "stop", "-m", "immediate")
+        self.witness.kill()
         self.pgcm("witness", "remove", "w", "--yes").expect(0)
         self.cluster.healthy()
         self.assertNotIn("witness", self.membership())

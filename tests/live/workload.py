@@ -8,6 +8,7 @@ from etcd_cluster import HostsEtcdCluster
 from local_cluster import LocalCluster
 from processes import run
 from waiting import until
+from witness_server import WitnessServer
 
 
 def wait_ready(cluster):
@@ -22,15 +23,20 @@ def wait_ready(cluster):
 
 
 @contextlib.contextmanager
-def new_cluster(size=3, systemd=False, etcd=False):
-    """On loopback, or from the package on hosts with systemd; there also with `etcd`, and then strict."""
+def new_cluster(size=3, systemd=False, etcd=False, witness=False):
+    """On loopback, or from the package on hosts with systemd; there also with `etcd` or a `witness` as third_voter."""
     if etcd:
         cluster = HostsEtcdCluster(size)
     else:
         cluster = DebianCluster(nodes=size, bare=True) if systemd else LocalCluster()
+    cluster.third_voter = None
     try:
         if etcd:
-            cluster.set_up("strict")
+            cluster.third_voter = cluster.set_up("adaptive").etcd
+        elif witness:
+            primary = cluster.init_and_join()
+            cluster.third_voter = WitnessServer.beside(cluster)
+            cluster.pgcm(primary, "witness", "add", "w", cluster.third_voter.conninfo, seconds=120).expect(0)
         elif systemd:
             cluster.init_and_join()
         else:
@@ -41,6 +47,8 @@ def new_cluster(size=3, systemd=False, etcd=False):
         cluster.show()
         raise
     finally:
+        if witness and cluster.third_voter:
+            cluster.third_voter.remove()
         cluster.remove()
 
 

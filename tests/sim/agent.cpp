@@ -61,6 +61,8 @@ Policy policy_of(const Setting& s, int local, const Members& members) {
         policy.lease_ttl = rules->ttl;
         policy.quorum = rules->quorum;
     }
+    const bool is_pair = members.nodes.size() == 2 && members.counted.size() == 2 && !members.witnesses.empty();
+    policy.sync_adaptive = (members.rules ? members.rules->sync.adaptive : s.adaptive) && policy.sync_strict && is_pair;
     if (members.transition) members.transition->apply_to(policy);
     return policy;
 }
@@ -218,6 +220,7 @@ void Agent::carry_out(const failover::Output& output) {
     if (output.lease_file) write(*output.lease_file);
     if (output.look_now) look_at_all();
     for (const auto& request : output.ask) world_.at(node_, now(), mine([this, request] { ask_voter(request); }));
+    if (output.record) exchange_record(*output.record);
     for (const auto& holder : output.check_death) check_death(holder);
     wake_at(output.wake_at);
     const bool fences = output.begin && output.begin->kind == ActionKind::fence;
@@ -336,6 +339,7 @@ void Agent::think(const failover::Turn& turn) {
                      ? " (" + told_facts(reason.facts) + ")"
                      : "");
     for (const auto& action : turn.decision.actions) text += " -> " + std::string(name_of(action.kind));
+    if (turn.decision.records) text += " -> records " + std::string(name_of(turn.decision.records->state));
     text += " [" + std::string(name_of(turn.decision.wish.kind));
     for (const auto& vote : turn.view.lease ? turn.view.lease->votes : std::vector<OwnVote>{})
         text += " " + vote.voter.str() + (vote.held ? "+" : "-") +

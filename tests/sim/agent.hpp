@@ -64,7 +64,8 @@ class Agent {
     void looked(std::size_t target, BootTime asked, Came came, Observation seen);
     void look_at_all();
     void beat();
-    bool is_primary_elsewhere(std::size_t target) const;
+    bool is_watched(std::size_t target) const;
+    bool watches_standby() const;
     milliseconds limit() const;
     void look_at_host();
     const View& view();
@@ -103,6 +104,10 @@ class Agent {
     void ask_etcd(const failover::VoterRequest& request);
     void write_to_etcd(const std::shared_ptr<EtcdExchange>& exchange, const failover::EtcdVote::Write& write);
     void end_etcd_exchange(const EtcdExchange& exchange, Came came);
+
+    void exchange_record(const failover::RecordRequest& request);  // sync_record.cpp
+    void verify_sync(const Action& action, std::function<void(const Error*)> done);
+    void await_flush(int standby, std::size_t upto, BootTime deadline, std::function<void(const Error*)> done);
 
     void begin(const Action& action);
     void abandon_work();

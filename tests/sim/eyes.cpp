@@ -2,6 +2,7 @@
 #include "agent.hpp"
 #include "failover/agent_reports.hpp"
 #include "failover/membership/change_checks.hpp"
+#include "failover/sync_record.hpp"
 #include "observe.hpp"
 
 namespace pgcm::sim {
@@ -60,28 +61,35 @@ void Agent::probe(std::size_t target) {
         [this, target, asked, seen](Came came) {
             looked(target, asked, came, came == Came::answer ? std::move(*seen) : Observation{});
         },
-        is_primary_elsewhere(target) ? limit() : 0ms);
+        is_watched(target) ? limit() : 0ms);
 }
 
-bool Agent::is_primary_elsewhere(std::size_t target) const {
-    return target < view_.nodes.size() && static_cast<int>(target) != node_ &&
-           accepts_as(Role::primary, view_.nodes[target]);
+bool Agent::watches_standby() const {
+    return failover_->policy().sync_adaptive && failover_->state().serving_since;
+}
+
+bool Agent::is_watched(std::size_t target) const {
+    if (target >= view_.nodes.size() || static_cast<int>(target) == node_) return false;
+    return view_.nodes[target].reach == Reach::accepting &&
+           (view_.nodes[target].role == Role::primary || watches_standby());
 }
 
 // How long a primary may be silent; no timeout of its own where the lease decides.
 milliseconds Agent::limit() const {
-    return failover_->state().by_promises ? failover_->policy().suspect_after : 0ms;
+    if (!failover_->state().by_promises) return 0ms;
+    return watches_standby() ? failover::standby_suspected_after(failover_->policy())
+                             : failover_->policy().suspect_after;
 }
 
 // Between the looks the primary is asked for a sign of life.
 void Agent::beat() {
     for (std::size_t target = 0; target < view_.nodes.size() && limit() > 0ms; ++target) {
-        if (!is_primary_elsewhere(target) || looks_[target].asking) continue;
+        if (!is_watched(target) || looks_[target].asking) continue;
         const auto asked = now();
         call(
             static_cast<int>(target), [](Server&) { return Came::answer; },
             [this, target, asked](Came came) {
-                if (came == Came::answer || !is_primary_elsewhere(target)) return;
+                if (came == Came::answer || !is_watched(target)) return;
                 if (came == Came::nothing && !looks_[target].asking) return looked(target, asked, came, {});
                 probe(target);
             },

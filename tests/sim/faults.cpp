@@ -126,6 +126,7 @@ bool World::strike_process(const Fault& fault, int node) {
             return true;
         case FaultKind::forget:
             if (server(node).etcd) server(node).etcd->lose_data();
+            server(node).sync_record.clear();
             if (agent == nullptr || !on) return true;
             agent->kill();
             agent->disk.state = {};

@@ -125,6 +125,7 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                 world_.heed_names(node_);
                 done(nullptr);
             });
+        case ActionKind::verify_sync: return verify_sync(action, std::move(done));
         case ActionKind::switchover: return hand_over(action, std::move(done));
         case ActionKind::decline_switchover:
         case ActionKind::end_pause:

@@ -45,6 +45,8 @@ static bool has_unknowable_term(const World& world, const Server& server, const 
 
 // The standstills that docs/failover.md lists.
 bool World::could_lose_commit() const {
+    if (waits_for_lost_node()) return true;
+
     std::vector<const Server*> intact;
     for (int i = 0; i < nodes(); ++i)
         if (!host(i).abandoned && !server(i).rewinding) intact.push_back(&server(i));

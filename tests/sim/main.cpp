@@ -210,6 +210,8 @@ Options parse(const std::vector<std::string>& words) {
             options.kind = Worlds::liveness;
         else if (*word == "--guaranteed")
             options.kind = Worlds::guaranteed;
+        else if (*word == "--adaptive")
+            options.kind = Worlds::adaptive;
         else if (*word == "--calm")
             options.kind = Worlds::calm;
         else if (*word == "--search")

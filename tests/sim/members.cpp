@@ -51,6 +51,7 @@ Members with_rule_switched(Members members, RuleChange change, const Setting& se
     auto& [sync, elsewhere, ttl, quorum] = *members.rules;
     switch (change) {
         case RuleChange::strict: sync.strict = !sync.strict; break;
+        case RuleChange::adaptive: sync.adaptive = !sync.adaptive; break;
         case RuleChange::count: sync.count = 3 - sync.count; break;
         case RuleChange::mode:
             sync.mode = sync.mode == SyncMode::quorum ? SyncMode::automatic : SyncMode::quorum;
@@ -76,7 +77,8 @@ Members first_members(const Setting& setting) {
         if (!Setting::has(setting.outside, host)) add(host < setting.nodes ? members.nodes : members.witnesses, host);
     members.counted = members.nodes;
     if (setting.reconfigured != Reconfigured::nothing)
-        members.rules = {{setting.sync, 1, setting.strict}, false, setting.ttl, setting.quorum};
+        members.rules = {
+            {setting.sync, 1, setting.strict, false, setting.adaptive}, false, setting.ttl, setting.quorum};
     return members;
 }
 

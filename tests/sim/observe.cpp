@@ -77,6 +77,7 @@ Observation observe(World& world, Server& server, int number) {
         seen.role = Role::primary;
         seen.written = lsn_of(server.position());
         seen.history = server.history;
+        if (world.setting.adaptive) seen.commit_wait = world.commit_wait(number);
         return seen;
     }
     seen.role = Role::standby;

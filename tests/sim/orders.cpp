@@ -275,6 +275,7 @@ void World::begun(int node, const Action& action, const View& seen) {
     if (!is_paused(node, seen)) return;
     switch (action.kind) {
         case ActionKind::set_sync_names:
+        case ActionKind::verify_sync:
         case ActionKind::set_retry_interval:
         case ActionKind::decline_switchover:
         case ActionKind::end_pause: return;

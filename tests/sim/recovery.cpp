@@ -60,8 +60,8 @@ void World::check_recovered() {
         return std::any_of(scenario.faults.begin(), scenario.faults.end(),
                            [](const Fault& fault) { return fault.kind == FaultKind::forget; });
     };
-    if (none_whole &&
-        (voters_there - lost < needed || (setting.strict && lost > 1) || gone_with_it || twins || untold())) {
+    if (none_whole && (voters_there - lost < needed || (setting.strict && lost > 1) || gone_with_it || twins ||
+                       untold() || waits_for_lost_node())) {
         well_ = true;
         return;
     }
@@ -92,6 +92,7 @@ void World::check_recovered() {
             server(i).streams_from != primary && (setting.strict || server(i).timeline <= server(primary).timeline) &&
             !is_twin(i, primary))
             return;
+    if (!is_recorded_in_sync()) return;
     check_lost(primary);
     well_ = true;
 }

@@ -436,7 +436,16 @@ Scenario draw_etcd_votes(std::uint64_t seed) {
     return scenario;
 }
 
-Setting draw_liveness_setting(Dice& dice) {
+void make_adaptive(Setting& s, Dice& dice) {
+    s.nodes = 2;
+    s.witnesses = 1;
+    s.etcd = dice.chance(0.5);
+    s.sync = SyncMode::quorum;
+    s.strict = s.adaptive = true;
+    s.two_syncs.clear();
+}
+
+Setting draw_liveness_setting(Dice& dice, bool adaptive) {
     auto s = draw_new_cluster(dice);
     s.liveness = true;
     s.repair_takes = pick(dice, std::vector{milliseconds{500}, s.ttl, 3 * s.ttl});
@@ -445,7 +454,8 @@ Setting draw_liveness_setting(Dice& dice) {
         s.suspect_after = defaults.suspect_after;
         s.round_trip = pick(dice, std::vector{0ms, 30ms, 80ms, 150ms});
     }
-    if (dice.chance(0.8)) return s;
+    if (adaptive) make_adaptive(s, dice);
+    if (adaptive || dice.chance(0.8)) return s;
 
     s.strict = false;
     s.sync = SyncMode::automatic;
@@ -456,12 +466,12 @@ Setting draw_liveness_setting(Dice& dice) {
 }
 
 // Random faults, and then a random minority is abandoned: mostly while the cluster still deals with the last fault.
-Scenario draw_liveness(std::uint64_t seed) {
+Scenario draw_liveness(std::uint64_t seed, bool adaptive = false) {
     using K = FaultKind;
     Dice dice{seed ^ 0x11FE};
     Scenario scenario;
     scenario.seed = seed;
-    const auto& s = scenario.setting = draw_liveness_setting(dice);
+    const auto& s = scenario.setting = draw_liveness_setting(dice, adaptive);
     const int hosts = s.nodes + s.witnesses;
 
     const Time settled = 2500ms + s.ttl;  // every vote counts
@@ -492,12 +502,12 @@ Scenario draw_liveness(std::uint64_t seed) {
 }
 
 // Up to two defects that stay, and that have had the time to show. The repair after a failover may be in progress.
-Scenario draw_guaranteed(std::uint64_t seed) {
+Scenario draw_guaranteed(std::uint64_t seed, bool adaptive = false) {
     using K = FaultKind;
     Dice dice{seed ^ 0x6A4A};
     Scenario scenario;
     scenario.seed = seed;
-    auto& s = scenario.setting = draw_liveness_setting(dice);
+    auto& s = scenario.setting = draw_liveness_setting(dice, adaptive);
     const int hosts = s.nodes + s.witnesses;
     s.loses = dice.chance(0.7) ? the_primary : dice.below(hosts);
     if (s.nodes > 2 && dice.chance(0.2)) draw_unpromotable(scenario);
@@ -518,6 +528,66 @@ Scenario draw_guaranteed(std::uint64_t seed) {
     }
     std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
     return scenario;
+}
+
+// The durability changes by its key, or with a third node; or the record moves to another witness.
+Scenario draw_adaptive_changes(std::uint64_t seed) {
+    Dice dice{seed ^ 0xADA9C4};
+    Scenario scenario;
+    scenario.seed = seed;
+    auto& s = scenario.setting = draw_setting(dice, false);
+    make_adaptive(s, dice);
+    s.reconfigured = Reconfigured::rules;
+
+    std::vector<Fault> changes{{0s, FaultKind::change_rules, 0, static_cast<int>(RuleChange::adaptive), 0s}};
+    switch (dice.below(4)) {
+        case 0:
+            s.reconfigured = Reconfigured::strict;
+            changes.push_back({0s, FaultKind::change_rules, 0, static_cast<int>(RuleChange::strict), 0s});
+            break;
+        case 1:
+            s.etcd = false;
+            s.nodes = 3;
+            s.outside = "c";
+            changes = {{0s, FaultKind::change_members, 0, 2, 0s}};
+            break;
+        case 2:
+            s.etcd = false;
+            s.witnesses = 2;
+            s.outside = "d";
+            changes = {{0s, FaultKind::change_members, 0, 2, 0s}, {0s, FaultKind::change_members, 0, 3, 0s}};
+            break;
+        default: break;
+    }
+
+    Time at = 2500ms;
+    for (int count = 1 + dice.below(4); count > 0; --count) {
+        auto change = pick(dice, changes);
+        change.at = at;
+        change.node = dice.below(2);
+        scenario.faults.push_back(change);
+        draw_faults_of_change(scenario, dice, at);
+        at += dice.between(4s, 12s);
+    }
+    std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
+    scenario.heals_at = at + 2s;
+    return scenario;
+}
+
+// The standby is lost, the primary writes alone and is lost too, and the standby returns first. The third voter may
+// lose its data at any point.
+void draw_losses_in_turn(Scenario& scenario, Time until) {
+    using K = FaultKind;
+    Dice dice{scenario.seed ^ 0xADA97};
+    const std::vector kinds{K::crash_host, K::crash_host, K::isolate, K::pause_host, K::suspend_host};
+    const int first = dice.below(2);
+    const Time at = dice.between(2500ms, until), absence = dice.between(300ms, 4s);
+    if (dice.chance(0.6)) {
+        scenario.faults.push_back({at, pick(dice, kinds), first, 0, absence});
+        scenario.faults.push_back(
+            {at + dice.between(0s, absence + 1s), pick(dice, kinds), 1 - first, 0, dice.between(1s, 8s)});
+    }
+    if (dice.chance(0.3)) scenario.faults.push_back({at + dice.between(-1s, 5s), K::forget, 2, 0, 0s});
 }
 
 Scenario draw_calm(std::uint64_t seed) {
@@ -562,6 +632,10 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
     if (worlds == Worlds::liveness) return draw_liveness(seed);
     if (worlds == Worlds::guaranteed) return draw_guaranteed(seed);
     if (worlds == Worlds::calm) return draw_calm(seed);
+    const bool adaptive = worlds == Worlds::adaptive;
+    if (adaptive && seed % 10 < 3) return draw_liveness(seed, true);
+    if (adaptive && seed % 10 == 3) return draw_guaranteed(seed, true);
+    if (adaptive && seed % 10 < 6) return draw_adaptive_changes(seed);
     if (worlds == Worlds::growing) return draw_growing(seed);
     if (worlds == Worlds::witnessed) return draw_witnessed(seed);
     if (worlds == Worlds::reconfigured) return draw_reconfigured(seed);
@@ -575,9 +649,11 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
     Dice dice{seed};
     Scenario scenario;
     scenario.seed = seed;
-    const bool is_new = worlds == Worlds::defaults || worlds == Worlds::maintained;
+    const bool is_new = worlds == Worlds::defaults || worlds == Worlds::maintained || adaptive;
     scenario.setting = is_new ? draw_new_cluster(dice) : draw_setting(dice, forging);
     if (worlds == Worlds::etcd) move_lease_to_etcd(scenario.setting, dice);
+    if (adaptive) make_adaptive(scenario.setting, dice);
+    scenario.setting.late_names = adaptive && dice.chance(0.3);
     if (!is_new) draw_ttl(scenario);
     if (worlds == Worlds::adopted) draw_adopted(scenario);
     if (worlds == Worlds::maintained) draw_unpromotable(scenario);
@@ -596,7 +672,8 @@ Scenario draw(std::uint64_t seed, Worlds worlds) {
         scenario.faults.push_back(fault);
     }
     if (dice.chance(0.4)) draw_plot(scenario, dice, until);
-    if (worlds == Worlds::etcd) draw_etcd_faults(scenario, until);
+    if (scenario.setting.etcd) draw_etcd_faults(scenario, until);
+    if (adaptive) draw_losses_in_turn(scenario, until);
     if (!forging) draw_orders(scenario, until);
     if (!forging) draw_losses(scenario, until);
     if (!forging) draw_commands(scenario, until);

@@ -57,7 +57,7 @@ enum class FaultKind {
 // How a host stays for ever. Between hosts, a firewall may let connections through in one direction only.
 enum class Abandoned { dead, frozen, no_connections_in, no_connections_out };
 // Each switches between two values.
-enum class RuleChange { strict, count, mode, elsewhere, ttl, quorum };
+enum class RuleChange { strict, count, mode, elsewhere, ttl, quorum, adaptive };
 // What the membership versions of a world change besides the nodes.
 enum class Reconfigured {
     nothing,
@@ -86,6 +86,7 @@ struct Setting {
     OnCrash on_crash = OnCrash::restart;
     SyncMode sync = SyncMode::automatic;
     bool strict = false;
+    bool adaptive = false;  // with `strict`: while there are two nodes, the first witness has a sync record
     bool trust_refused = false;
     double drift = 0.009;  // of each host's clock, at most
     // Of nodes whose file has a shorter one; `ttl` is the longest.
@@ -152,6 +153,7 @@ enum class Worlds {
     etcd,          // with the lease in etcd, also while that begins or ends
     liveness,      // a minority stays broken, while repairs are slow, WAL is recycled and links are long
     guaranteed,    // defects stay, and a host dies that the guarantee says may fail
+    adaptive,      // two nodes and a third vote: all kinds above that apply, and a third voter that loses its data
     calm,          // an hour with the default timings, and what every cluster must bear without a failover
 };
 Scenario draw(std::uint64_t seed, Worlds worlds = Worlds::usual);

@@ -53,6 +53,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.on_crash = from_name<OnCrash>(value).value();
     else if (key == "strict")
         s.strict = value == "1", s.sync = s.strict ? SyncMode::quorum : SyncMode::automatic;
+    else if (key == "adaptive")
+        s.adaptive = value == "1";
     else if (key == "quorum")
         s.quorum = from_name<Quorum>(value).value();
     else if (key == "trust_refused")
@@ -126,6 +128,7 @@ std::string write(const Scenario& scenario) {
     if (!s.outside.empty()) out << " outside=" << s.outside;
     if (!s.nofailover.empty()) out << " nofailover=" << s.nofailover;
     if (!s.maintenance.empty()) out << " maintenance=" << s.maintenance;
+    if (s.adaptive) out << " adaptive=1";
     if (s.etcd) out << " etcd=1";
     if (s.late_names) out << " late_names=1";
     if (s.reconfigured != Reconfigured::nothing) out << " reconfigured=" << name_of(s.reconfigured);

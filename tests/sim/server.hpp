@@ -80,6 +80,7 @@ struct Server {
     std::vector<std::string> remarks;  // of each node: what its agent said there last
     std::vector<Word> words;
     std::optional<EtcdStore> etcd;  // a witness of that kind has no sessions
+    std::string sync_record;        // on the disk of a witness of either kind
     bool was_given = false;         // its key was last taken from a release in the taker's favour; for the checks alone
     std::optional<Word> told;       // the last of them; for the checks alone
 

@@ -342,7 +342,7 @@ void World::try_write(int, int node) {
     if (set.count == 0)
         acknowledge(node, row);
     else
-        waits_.push_back({row, node, s.life, s.wal.size(), {}});
+        waits_.push_back({row, node, s.life, s.wal.size(), schedule.now()});
     ship_to_all(node);
 }
 

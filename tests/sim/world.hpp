@@ -134,6 +134,8 @@ class World {
     std::map<int, Edition> witness_records;
     std::map<int, std::vector<NodeName>> witness_logins;  // of the agents, on a proposed witness
 
+    bool was_in_sync = false;  // a sync record has said so
+
     int nodes() const { return setting.nodes; }
     int count() const { return setting.nodes + setting.witnesses; }
     BootTime boot(int host) const { return hosts[static_cast<std::size_t>(host)].clock.boot(schedule.now()); }
@@ -161,6 +163,10 @@ class World {
     void point_at(int node, std::optional<int> upstream, std::function<void(bool)> done);
     // The server waits by its changed synchronous_standby_names, at once or later.
     void heed_names(int node);
+    // Of the agent. Returns how much WAL the server has with it.
+    std::size_t test_commit(int node);
+    // How long the oldest commit there has waited for a standby.
+    std::optional<milliseconds> commit_wait(int node) const;
     // Kept as a setting of pgcm's role, by a server that accepts writes.
     void keep(int node, Order order);
     // What the catalog of a server shows of it; null: it was never set.
@@ -245,6 +251,9 @@ class World {
     Time longest_recovery() const;
     void check_guarantee();
     bool could_lose_commit() const;
+    std::optional<SyncRecord> sync_record() const;  // sync_record.cpp
+    bool waits_for_lost_node() const;
+    bool is_recorded_in_sync() const;
     void recycle_wal(int node);
     void pause_host(int host, bool clock_too, Time lasts);
     void wake(int host, bool clock_too);
@@ -292,7 +301,7 @@ class World {
         int node;
         unsigned life;
         std::size_t upto;
-        std::function<void()> done;
+        Time since;
     };
     void settle_waits(int node);
     void acknowledge(int node, Record row);

@@ -275,13 +275,17 @@ void Player::know(State& state, Words& words) {
             state.parted_from = words.name(value);
         else if (key == "tried")
             state.tried = TriedSwitchover{value.substr(0, value.find(':')), value.substr(value.find(':') + 1), now_};
-        else if (key == "asked") {
+        else if (key == "record" || key == "wrote") {
+            state.sync_record = parse_sync_record(value, world_.names());
+            state.record_status = key == "wrote" ? RecordStatus::written : RecordStatus::current;
+        } else if (key == "asked") {
             state.asked = static_cast<Term>(words.number(value));
             state.asked_at = now_;
             state.promises_kept = true;
         } else
             words.wrong(
-                "an agent knows primary=, tl=, lsn=, system=, mark=, sync=, starts=, parted=, asked= and tried=ID:WHY");
+                "an agent knows primary=, tl=, lsn=, system=, mark=, sync=, starts=, parted=, asked=, record=, wrote= "
+                "and tried=ID:WHY");
     }
 }
 

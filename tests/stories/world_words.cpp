@@ -416,6 +416,8 @@ void configure(Policy& policy, const KeyValue& pair, const Words& words) {
         policy.sync_count = static_cast<int>(words.number(value));
     else if (key == "strict")
         policy.sync_strict = yes;
+    else if (key == "adaptive")
+        policy.sync_adaptive = yes;
     else if (key == "managed")
         policy.managed = yes;
     else if (key == "slot")

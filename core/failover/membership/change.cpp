@@ -118,10 +118,13 @@ MembershipChange::Instruction MembershipChange::await_commits(const View& view, 
     PGCM_ASSERT(guaranteed_standbys(SyncRules::of(policy)) > 0);
 
     const auto& primary = *view.find(request_.primary);
-    if (const auto why = against_sync_names(primary, policy); !why.empty()) {
+    // By an earlier version, its agent could still let it continue alone.
+    auto obstacle = policy.sync_adaptive ? against_primary_rules(primary, edition_) : "";
+    if (obstacle.empty()) obstacle = against_sync_names(primary, policy);
+    if (!obstacle.empty()) {
         waiting_.commits_end.reset();
         waiting_.has_commit_waited = false;
-        return wait_for(why, view.at);
+        return wait_for(obstacle, view.at);
     }
     // No commit waits before the checkpointer has read the first names (FACTS.md 61).
     if (!waiting_.has_commit_waited) {

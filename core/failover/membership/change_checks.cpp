@@ -5,13 +5,16 @@
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
 
+#include "failover/rules.hpp"
+#include "model/agent_status.hpp"
 #include "model/promise.hpp"
+#include "model/status_text.hpp"
 #include "model/sync_set.hpp"
 
 namespace pgcm::failover {
 namespace {
 
-constexpr std::string_view protocol_item = " protocol=";
+constexpr int first_version_with_promises = 130000;
 
 std::ptrdiff_t required_standbys(const Policy& policy, const NodeName& primary) {
     return std::min<std::ptrdiff_t>(policy.synchronous_standbys(), std::ssize(synchronous_candidates(policy, primary)));
@@ -41,6 +44,17 @@ std::string against_ending_strict(const ChangeRequest& request, const View& view
     return "too few standbys stream to receive it; set sync.strict = false in each pgcm.toml instead";
 }
 
+std::string against_adaptive(const ChangeRequest& request, const View& view) {
+    const auto version = view.find(request.primary)->server_version.value_or(first_version_with_promises);
+    if (request.target.sync_adaptive && version < first_version_with_promises)
+        return "adaptive durability needs PostgreSQL 13 or later";
+
+    // A node that joins is not synchronous before the old standby has caught up.
+    const bool gains_node = request.current.sync_adaptive && request.target.nodes.size() > request.current.nodes.size();
+    const auto why = gains_node ? against_replication(*view.find(request.primary), request.current, Lsn{}) : "";
+    return why.empty() ? "" : why + "; if that standby is lost for good, run `pgcm remove` first";
+}
+
 std::string absent_agent(const Observation& primary, const std::vector<NodePolicy>& nodes) {
     for (const auto& node : nodes)
         if (!primary.rules.contains(agent_session(node.name)))
@@ -54,14 +68,15 @@ std::string against_request(const ChangeRequest& request, const View& view) {
     const auto& primary = *view.find(request.primary);
     const auto& target = request.target;
 
-    std::vector<std::string> obstacles{too_few_voters(target, view), against_ending_strict(request, view)};
+    std::vector<std::string> obstacles{too_few_voters(target, view), against_ending_strict(request, view),
+                                       against_adaptive(request, view)};
     if (tightens_commits(request)) {
         auto& why = obstacles.emplace_back(against_replication(primary, target, Lsn{}));
         if (!why.empty() && request.current.sync_mode == SyncMode::off)
             why += "; to give standbys their node names, first run `pgcm config set sync.mode=quorum`";
     }
     if (request.needs_upgraded_agents) {
-        obstacles.push_back(outdated_agent(view));
+        obstacles.push_back(outdated_agent(view, request.least_protocol));
         obstacles.push_back(absent_agent(primary, {*target.find(request.primary)}));
     }
     if (needs_login_test(request)) obstacles.push_back(absent_agent(primary, target.nodes));
@@ -70,11 +85,12 @@ std::string against_request(const ChangeRequest& request, const View& view) {
     return obstacles.empty() ? "" : obstacles.front();
 }
 
-std::string outdated_agent(const View& view) {
+std::string outdated_agent(const View& view, int least_protocol) {
     for (const auto* node : view.servers()) {
         for (const auto& server : view.nodes) {
             const auto message = server.rules.find(agent_session(node->node));
-            if (message != server.rules.end() && message->second.find(protocol_item) == std::string::npos)
+            if (message == server.rules.end()) continue;
+            if (status_text::read_number<int>(status_value(message->second, "protocol")) < least_protocol)
                 return "the agent of " + node->node.str() + " must be upgraded to this release of pgcm first";
         }
     }
@@ -83,7 +99,13 @@ std::string outdated_agent(const View& view) {
 
 std::string with_protocol_version(std::string message) {
     if (word_in(message).empty()) message += " |";
-    return message.append(protocol_item).append("2");
+    return message + fmt::format(" protocol={}", protocol_with_adaptive);
+}
+
+std::string against_primary_rules(const Observation& primary, Edition edition) {
+    const auto message = primary.rules.find(agent_session(primary.node));
+    if (message != primary.rules.end() && members_in(message->second) == edition) return {};
+    return "the agent of " + primary.node.str() + " does not use the new membership yet";
 }
 
 std::string against_sync_names(const Observation& primary, const Policy& policy) {

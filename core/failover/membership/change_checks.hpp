@@ -9,11 +9,13 @@ namespace pgcm::failover {
 // The target would stop the primary, block its commits, or be misread by an agent.
 std::string against_request(const ChangeRequest& request, const View& view);
 
-// An agent in view is of a release without cluster-wide keys, transitions and witness records.
-std::string outdated_agent(const View& view);
+// An agent in view is of a release before that protocol.
+std::string outdated_agent(const View& view, int least_protocol = protocol_with_cluster_keys);
 // An agent's status message, with the item by which outdated_agent() recognizes this release.
 std::string with_protocol_version(std::string message);
 
+// The primary's agent works by another version of the membership.
+std::string against_primary_rules(const Observation& primary, Edition edition);
 // The primary's synchronous_standby_names promise less than the policy.
 std::string against_sync_names(const Observation& primary, const Policy& policy);
 // Too few synchronous standbys have flushed the primary's WAL up to that position.

@@ -30,6 +30,12 @@ Transition rules_in_force(const ChangeRequest& request) {
     return rules;
 }
 
+// From adaptive durability, by a key or with a third node.
+bool becomes_strict(const ChangeRequest& request) {
+    const auto target = SyncRules::of(request.target);
+    return rules_in_force(request).on_standbys.adaptive && !target.adaptive && guaranteed_standbys(target) > 0;
+}
+
 class ChangePlanner {
   public:
     explicit ChangePlanner(const ChangeRequest& request)
@@ -43,6 +49,7 @@ class ChangePlanner {
     std::vector<ChangeStep> plan() {
         if (needs_login_test(request_))
             steps_.push_back({ChangeStepKind::test_witness, MembersVersion{.proposes_witness = true}});
+        stop_committing_alone();
         prepare();
         introduce_standbys();
         switch_primary_first();
@@ -61,6 +68,17 @@ class ChangePlanner {
             return std::tuple{policy.quorum, policy.voter_names(), promotable_nodes(policy), synchronous_nodes(policy)};
         };
         return electorate(current_) != electorate(target_);
+    }
+
+    // A strict standby is elected without asking the third voter, so it must have every commit from then on.
+    void stop_committing_alone() {
+        if (!becomes_strict(request_)) return;
+
+        auto rules = rules_;
+        rules.on_primary.never_degrades = rules.on_standbys.never_degrades = true;
+        steps_.push_back({ChangeStepKind::prepare, MembersVersion{MembersVersion::Base::current, rules}, false, true});
+        rules_.on_standbys.adaptive = rules_.on_standbys.never_degrades = false;
+        rules_.on_primary = rules_.on_standbys;
     }
 
     // What a majority must know before any agent uses the target.
@@ -154,7 +172,7 @@ std::vector<NodeName> synchronous_candidates(const Policy& policy, const NodeNam
 
 bool tightens_commits(const ChangeRequest& request) {
     const auto after = guaranteed_standbys(SyncRules::of(request.target));
-    if (after > guaranteed_standbys(rules_in_force(request).on_standbys)) return true;
+    if (after > guaranteed_standbys(rules_in_force(request).on_standbys) || becomes_strict(request)) return true;
 
     const auto dropped = names_without(synchronous_candidates(request.current, request.primary),
                                        synchronous_candidates(request.target, request.primary));

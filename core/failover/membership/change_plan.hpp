@@ -4,6 +4,9 @@
 
 namespace pgcm::failover {
 
+// What agents publish of their release. The first also has transitions and witness records.
+inline constexpr int protocol_with_cluster_keys = 2, protocol_with_adaptive = 3;
+
 struct ChangeRequest {
     Policy current;                          // of the newest version, without its transition
     Policy target;                           // differs by at most one voter
@@ -14,6 +17,7 @@ struct ChangeRequest {
     milliseconds timeout{60'000};  // of each wait, in addition to its lock delay
     // Whether each agent first tests its login on a witness. Empty: if the target has a new one.
     std::optional<bool> tests_logins{};
+    int least_protocol = protocol_with_cluster_keys;  // of the upgraded agents
 };
 
 // A membership version to store.

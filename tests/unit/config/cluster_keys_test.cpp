@@ -109,6 +109,24 @@ TEST(ClusterKeys, only_members_reach_the_file_of_a_new_host) {
     EXPECT_FALSE(parse(file_of(3), "f", {}, false, members));
 }
 
+TEST(Durability, is_adaptive_only_for_two_synchronous_nodes_and_a_third_vote) {
+    const auto mode = [](const std::string& file) {
+        const auto policy = parse(file, "f").value().policy;
+        return std::string{policy.sync_adaptive ? "adaptive" : policy.sync_strict ? "strict" : "relaxed"};
+    };
+    const std::string witness = "[[witness]]\nname = 'w'\nconninfo = 'user=u host=w'\n";
+    const auto two = file_of(2, "adaptive");
+    EXPECT_EQ(mode(two + witness), "adaptive");
+    EXPECT_EQ(mode(two + "[lease]\netcd = 'http://e:2379'"), "adaptive");
+    EXPECT_EQ(mode(two), "relaxed");
+    EXPECT_EQ(mode(two + "synchronous = false\n" + witness), "relaxed");
+    EXPECT_EQ(mode(two + witness + "[failover]\nquorum = 'any'"), "relaxed");
+    EXPECT_EQ(mode(two + witness + "[sync]\nstrict = false"), "relaxed");
+    EXPECT_EQ(mode(two + witness + "[sync]\nstrict = true"), "strict");
+    EXPECT_EQ(mode(file_of(3, "adaptive") + witness), "strict");
+    EXPECT_EQ(mode(file_of(2, "auto") + witness), "relaxed");
+}
+
 TEST(Sources, are_shown_for_each_value) {
     const auto config = parse(file_of(1, "auto"), "f", {}, false, membership(3, {{"lease.ttl", "9s"}})).value();
     const auto sources = nlohmann::json::parse(show_json(config)).at("sources");

@@ -57,6 +57,48 @@ TEST(MembersPlan, ends_promises_before_the_primary_may_degrade) {
     EXPECT_EQ(guaranteed_standbys({SyncMode::automatic, 2, true}), 1);
 }
 
+TEST(MembersPlan, gets_the_standby_in_sync_before_it_can_be_elected_without_the_third_voter) {
+    const auto strict = cluster_of(0b11, 1, {called("w")}), relaxed = cluster_of(0b11, 0, {called("w")});
+    const auto adaptive = adaptive_pair();
+    EXPECT_EQ(outline(adaptive, strict), "prepare(hold1/hold1 7s) flush list adopt flush");
+    EXPECT_EQ(outline(adaptive, relaxed), "prepare(hold1/hold1 7s) delay list adopt");
+    EXPECT_EQ(outline(adaptive, adaptive), "list adopt");
+    EXPECT_EQ(outline(strict, adaptive), "list adopt");
+    EXPECT_EQ(outline(relaxed, adaptive), "list(1/0 7s) flush activate adopt flush");
+
+    const auto join = change_of(adaptive, cluster_of(0b111, 1, {called("w")}));
+    EXPECT_EQ(outline(join), "prepare(hold1/hold1 7s) flush delay list(1/1 7s c) delay count_on adopt flush");
+    const auto steps = plan_change(join);
+    EXPECT_TRUE(steps[0].stores->transition->on_standbys.adaptive);
+    EXPECT_FALSE(steps[1].stores->transition->on_standbys.adaptive);
+    EXPECT_FALSE(steps[1].stores->transition->on_primary.adaptive);
+}
+
+TEST(MembersPlan, refuses_what_adaptive_durability_cannot_do) {
+    const auto adaptive = adaptive_pair();
+    auto view = healthy_view(adaptive);
+    auto begin = change_of(cluster_of(0b11, 1, {called("w")}), adaptive);
+    view.nodes[0].server_version = 130000;
+    EXPECT_EQ(against_request(begin, view), "");
+    view.nodes[0].server_version = 129999;
+    EXPECT_EQ(against_request(begin, view), "adaptive durability needs PostgreSQL 13 or later");
+    EXPECT_EQ(against_request(change_of(begin.current, begin.current), view), "");
+
+    view = healthy_view(adaptive);
+    begin.needs_upgraded_agents = true;
+    view.nodes[0].rules[agent_session(called("b"))] = "rules | protocol=2";
+    EXPECT_EQ(against_request(begin, view), "");
+    begin.least_protocol = protocol_with_adaptive;
+    EXPECT_EQ(against_request(begin, view), "the agent of b must be upgraded to this release of pgcm first");
+
+    const auto three_nodes = cluster_of(0b111, 1, {called("w")});
+    EXPECT_EQ(against_request(change_of(adaptive, three_nodes), view), "");
+    view.nodes[0].replicas->front().state = "catchup";
+    EXPECT_TRUE(against_request(change_of(adaptive, three_nodes), view).ends_with("run `pgcm remove` first"));
+    EXPECT_EQ(against_request(change_of(adaptive, adaptive), view), "");
+    EXPECT_EQ(against_request(change_of(begin.current, three_nodes), view), "");
+}
+
 TEST(MembersPlan, never_gives_the_primary_the_longer_ttl) {
     auto brief = cluster_of(0b111, 1), longer = brief;
     longer.lease_ttl = 20s;
@@ -145,8 +187,8 @@ TEST(MembersChecks, refuse_what_an_agent_could_misread) {
     agents.clear();
     EXPECT_EQ(against_request(request, view), "the agent of a is not connected to the primary");
 
-    EXPECT_EQ(with_protocol_version("rules"), "rules | protocol=2");
-    EXPECT_EQ(with_protocol_version("rules | promises"), "rules | promises protocol=2");
+    EXPECT_EQ(with_protocol_version("rules"), "rules | protocol=3");
+    EXPECT_EQ(with_protocol_version("rules | promises"), "rules | promises protocol=3");
 }
 
 TEST(MembersChecks, count_only_standbys_that_commits_may_wait_for) {

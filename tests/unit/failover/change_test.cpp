@@ -75,6 +75,20 @@ TEST(MembersChange, waits_a_whole_lock_delay_without_an_obstacle) {
     EXPECT_TRUE(c.machine.is_done());
 }
 
+TEST(MembersChange, measures_the_standby_only_when_the_primary_cannot_go_on_alone_any_more) {
+    ChangeRun c{change_of(adaptive_pair(), cluster_of(0b11, 1, {called("w")}))};
+    ASSERT_EQ(c.run({0}), "current");
+    auto& rules = c.a().rules;
+    const auto present = std::exchange(rules[agent_session(node_of(0))], rules_of(adaptive_pair()));
+    EXPECT_EQ(c.obstacle(), "the agent of a does not use the new membership yet");
+    rules.erase(agent_session(node_of(0)));
+    EXPECT_EQ(c.obstacle(), "the agent of a does not use the new membership yet");
+
+    rules[agent_session(node_of(0))] = present;
+    c.a().synchronous_standby_names = "ANY 1 (b)";
+    EXPECT_EQ(c.run({0, 1}), "wait done");
+}
+
 TEST(MembersChange, needs_the_same_primary_and_the_newest_version) {
     ChangeRun c{change_of(cluster_of(0b111), cluster_of(0b111))};
     c.b().role = Role::primary;

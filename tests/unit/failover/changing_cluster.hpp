@@ -18,6 +18,12 @@ inline Policy cluster_of(Set nodes, int count = 0, std::vector<NodeName> witness
     return policy;
 }
 
+inline Policy adaptive_pair() {
+    auto policy = cluster_of(0b11, 1, {called("w")});
+    policy.sync_adaptive = true;
+    return policy;
+}
+
 inline ChangeRequest change_of(Policy current, Policy target) {
     return {std::move(current), std::move(target), node_of(0)};
 }

@@ -1,0 +1,14 @@
+#pragma once
+// Proofs that synchronous replication is in effect, which no setting or view gives (FACTS.md 61).
+#include "server/operations.hpp"
+#include "server/server_connection.hpp"
+
+namespace pgcm::server {
+
+// Whether a commit was seen to wait for a synchronous standby. It may go on waiting.
+asio::awaitable<Result<bool>> does_commit_wait(ServerConnection& primary);
+
+// Succeeds if all later commits of the local primary wait by these names, and the standby has all earlier ones.
+asio::awaitable<Result<void>> verify_sync(Site& site, NodeName standby, std::string names);
+
+}  // namespace pgcm::server

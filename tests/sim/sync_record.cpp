@@ -1,0 +1,93 @@
+// The sync record on the third voter of two nodes, and the standstills that it may cause.
+#include <algorithm>
+
+#include "agent.hpp"
+#include "observe.hpp"
+
+namespace pgcm::sim {
+
+// A request may arrive long after its sender has given up.
+void Agent::exchange_record(const failover::RecordRequest& request) {
+    const auto shown = std::make_shared<std::string>();
+    const auto exchange = [this, request, shown](Server& server) {
+        const auto& host = world_.host(server.number);
+        const bool writes = !request.replacement.empty() && server.sync_record == request.expected;
+        if (writes && (host.disk_full || host.disk_stuck)) return Came::rejected;
+
+        if (writes) {
+            server.sync_record = request.replacement;
+            world_.was_in_sync = world_.was_in_sync || request.replacement.find(",in_sync,") != std::string::npos;
+            world_.note(name_of_host(server.number) + " records " + request.replacement);
+        }
+        *shown = server.sync_record;
+        return Came::answer;
+    };
+    call(number_of(failover_->policy().witnesses.front()), exchange, [this, shown](Came came) {
+        learn(failover::RecordReplied{came == Came::answer ? std::optional{*shown} : std::nullopt});
+    });
+}
+
+// As server/synchronous_commit.cpp does.
+void Agent::verify_sync(const Action& action, std::function<void(const Error*)> done) {
+    static const Error failed{ErrorCode::timeout, "no commit waits", {}};
+    step(100ms + world_.host(node_).disk_takes, [this, action, done] {
+        auto& server = world_.server(node_);
+        if (!server.writable()) return done(&failed);
+
+        server.sync_names = action.value;
+        world_.heed_names(node_);
+        if (server.waits_by != action.value) return done(&failed);
+        await_flush(number_of(*action.node), world_.test_commit(node_), now() + 1s, done);
+    });
+}
+
+void Agent::await_flush(int standby, std::size_t upto, BootTime deadline, std::function<void(const Error*)> done) {
+    static const Error failed{ErrorCode::timeout, "the standby has not caught up", {}};
+    step(20ms, [=, this] {
+        const auto& server = world_.server(node_);
+        const auto at = static_cast<std::size_t>(standby);
+        if (!server.writable() || now() >= deadline) return done(&failed);
+        if (server.attached[at] && server.flushed[at] >= upto) return done(nullptr);
+        await_flush(standby, upto, deadline, done);
+    });
+}
+
+std::size_t World::test_commit(int node) {
+    try_write(0, node);
+    return server(node).wal.size();
+}
+
+std::optional<milliseconds> World::commit_wait(int node) const {
+    const auto oldest = std::ranges::find_if(
+        waits_, [&](const Wait& wait) { return wait.node == node && wait.life == server(node).life; });
+    return oldest == waits_.end() ? std::nullopt : std::optional{to_ms(schedule.now() - oldest->since)};
+}
+
+std::optional<SyncRecord> World::sync_record() const {
+    return parse_sync_record(server(newest_members().witnesses.front() - 'a').sync_record, all_nodes(setting));
+}
+
+// One node is gone for good, and the other one is recorded as out of sync or cannot trust the record.
+bool World::waits_for_lost_node() const {
+    const auto is_gone = [&](int node) { return host(node).lost || host(node).abandoned; };
+    if (!setting.adaptive || is_gone(0) == is_gone(1)) return false;
+
+    const int left = is_gone(0) ? 1 : 0;
+    if (sync_record().value_or(SyncRecord{}).excludes(node_name(left))) return true;
+
+    const auto& trusted = agents[static_cast<std::size_t>(left)]->disk.state.sync_record;
+    const bool is_usable =
+        trusted && sync_record() && sync_record()->continues(*trusted) && sync_record()->state != SyncState::unverified;
+    const bool was_forgotten = std::ranges::count(scenario.faults, FaultKind::forget, &Fault::kind) > 0;
+    // Or the first fault came before the cluster had any.
+    return !is_usable && (was_forgotten || !was_in_sync);
+}
+
+// With all hosts up, the next failover must be possible again.
+bool World::is_recorded_in_sync() const {
+    const auto policy = policy_of(setting, 0, newest_members());
+    if (!policy.sync_adaptive || std::ranges::any_of(hosts, &Host::lost)) return true;
+    return sync_record().value_or(SyncRecord{}).state == SyncState::in_sync;
+}
+
+}  // namespace pgcm::sim

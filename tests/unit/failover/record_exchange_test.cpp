@@ -1,0 +1,209 @@
+// What an agent asks of the third voter, and which of its answers it trusts.
+#include "two_nodes.hpp"
+
+namespace pgcm::failover::record_exchange_test {
+
+struct RecordExchange : TwoNodes {
+    std::optional<Failover> agent;
+    Output last;
+
+    RecordExchange() : TwoNodes("a") {
+        view.lease.reset();
+        view.host->looked_at = start;
+    }
+    void begin() {
+        LeaseRecord lease{.term = mark.term, .postmaster_pid = 77, .votes = {}};
+        for (const auto& voter : policy.voter_names()) lease.votes.push_back({voter, start + 1h});
+        agent.emplace(policy, state, lease);
+        learn(NodeSeen{});
+    }
+    const Output& learn(Learned learned) { return last = agent->step({view, 0.5, std::move(learned)}); }
+    const Output& show(const SyncRecord& shown) { return learn(RecordReplied{to_string(shown)}); }
+    const Output& accept() { return learn(RecordReplied{last.record.value().replacement}); }
+    const Output& end_action(std::optional<Error> error = {}) {
+        learn(ActionEnded{last.begin.value(), std::move(error)});
+        pass(1ms);
+        return learn(NodeSeen{});
+    }
+    RecordStatus status() const { return agent->state().record_status; }
+    SyncRecord written() const {
+        return parse_sync_record(last.record.value().replacement, policy.voter_names()).value();
+    }
+    bool begins(ActionKind kind) const { return last.begin && last.begin->kind == kind; }
+};
+
+TEST_F(RecordExchange, ReadsAtOnceAndThenWithEachScanButOneAtATime) {
+    begin();
+    EXPECT_EQ(last.record, RecordRequest{});
+    EXPECT_FALSE(learn(ScanPeriodOver{}).record);
+    EXPECT_TRUE(show(record(in_sync)).turn);
+    EXPECT_FALSE(learn(NodeSeen{}).record);
+    EXPECT_EQ(learn(ScanPeriodOver{}).record, RecordRequest{});
+    EXPECT_FALSE(show(record(in_sync)).turn) << "nothing is new";
+}
+
+TEST_F(RecordExchange, IsNoneWithoutAdaptiveDurabilityOrANode) {
+    policy.sync_adaptive = false;
+    begin();
+    EXPECT_FALSE(last.record);
+
+    policy.sync_adaptive = true;
+    policy.local = view.local = std::nullopt;
+    begin();
+    EXPECT_FALSE(last.record);
+}
+
+TEST_F(RecordExchange, ANewAgentReliesOnNoAnswerOrProofOfTheLast) {
+    know(record(out_of_sync), RecordStatus::written);
+    state.standby_verified = true;
+    begin();
+    EXPECT_EQ(status(), RecordStatus::unknown);
+    EXPECT_FALSE(agent->state().standby_verified);
+}
+
+TEST_F(RecordExchange, ReplacesTheVersionThatItHasSeenAndThenStopsWaiting) {
+    begin();
+    show(record(in_sync));
+    learn(ScanPeriodOver{});
+    lose(b());
+    EXPECT_FALSE(learn(NodeSeen{}).record) << "a read is under way";
+
+    EXPECT_EQ(show(record(in_sync)).record.value().expected, to_string(record(in_sync)));
+    auto expected = record(out_of_sync, "a", 5, 4);
+    expected.since = view.taken_at;
+    EXPECT_EQ(written(), expected);
+    EXPECT_EQ(status(), RecordStatus::current);
+    EXPECT_EQ(accept().begin, sets_names("").front());
+}
+
+TEST_F(RecordExchange, RecognizesAWriteWhoseAnswerWasLost) {
+    begin();
+    lose(b());
+    show(record(in_sync));
+    const auto sent = written();
+    EXPECT_FALSE(learn(RecordReplied{}).record);
+    EXPECT_EQ(status(), RecordStatus::unknown);
+
+    learn(ScanPeriodOver{});
+    EXPECT_EQ(show(sent).begin, sets_names("").front());
+}
+
+TEST_F(RecordExchange, IsFencedIfTheOtherNodeWasFirst) {
+    begin();
+    lose(b());
+    show(record(in_sync));
+    EXPECT_EQ(show(record(out_of_sync, "b", 6, 4)).begin, the_fence);
+}
+
+TEST_F(RecordExchange, ReplacesARecordThatIsGoneOlderOrAnother) {
+    auto other = record(in_sync);
+    other.id += 1;
+    auto unverified_by_b = record(unverified, "b");
+    unverified_by_b.id += 1;
+    for (const auto& shown : {std::string{}, std::string{"damaged"}, to_string(record(in_sync, "a", 5, 2)),
+                              to_string(other), to_string(unverified_by_b)}) {
+        begin();
+        EXPECT_EQ(learn(RecordReplied{shown}).record.value().expected, shown);
+        EXPECT_EQ(status(), RecordStatus::lost);
+        const auto fresh = written();
+        EXPECT_EQ(fresh.state, unverified);
+        EXPECT_EQ(fresh.id, 0x7FFFFFFF);
+
+        accept();
+        EXPECT_EQ(agent->state().sync_record, fresh);
+    }
+
+    state.sync_record.reset();
+    begin();
+    show(record(in_sync));
+    EXPECT_EQ(status(), RecordStatus::lost);
+}
+
+TEST_F(RecordExchange, DistrustsItsOwnWriteIfALaterOneWasUndone) {
+    note_sync_record(state, record(out_of_sync, "a", 5, 2), true);
+    EXPECT_EQ(state.record_status, RecordStatus::lost);
+}
+
+TEST_F(RecordExchange, AWriteOfInSyncEndsTheRightToCommitAloneBeforeItIsAnswered) {
+    begin();
+    const auto standby = b();
+    lose(b());
+    show(record(in_sync));
+    accept();
+    b() = standby;
+    end_action();
+    ASSERT_TRUE(begins(ActionKind::verify_sync));
+    EXPECT_EQ(status(), RecordStatus::written);
+
+    end_action();
+    EXPECT_EQ(written().state, in_sync);
+    lose(b());
+    EXPECT_FALSE(learn(NodeSeen{}).begin);
+}
+
+TEST_F(RecordExchange, AProofHoldsOnlyForTheVersionBeforeIt) {
+    know(record(out_of_sync));
+    begin();
+    const auto verifying = show(record(out_of_sync));
+    ASSERT_TRUE(begins(ActionKind::verify_sync));
+    show(record(out_of_sync, "a", 5, 4));
+    last = verifying;
+    end_action();
+    ASSERT_TRUE(begins(ActionKind::verify_sync));
+
+    end_action();
+    EXPECT_TRUE(agent->state().standby_verified);
+    learn(RecordReplied{});
+    show(record(out_of_sync, "a", 5, 4));
+    EXPECT_EQ(written().state, in_sync);
+    show(record(out_of_sync, "a", 5, 5));
+    EXPECT_TRUE(begins(ActionKind::verify_sync));
+}
+
+TEST_F(RecordExchange, AnyOtherActionEndsAProofAndItsFailures) {
+    know(record(out_of_sync));
+    begin();
+    show(record(out_of_sync));
+    end_action();
+    learn(RecordReplied{});
+    a().synchronous_standby_names = "*";
+    learn(NodeSeen{});
+    ASSERT_TRUE(begins(ActionKind::set_sync_names));
+    EXPECT_FALSE(agent->state().standby_verified);
+
+    a().synchronous_standby_names = names_of_a;
+    end_action();
+    EXPECT_FALSE(agent->state().standby_verified);
+
+    show(record(out_of_sync));
+    end_action(Error{ErrorCode::timeout, "it has not caught up", {}});
+    EXPECT_TRUE(agent->failures().contains("verify_sync"));
+    a().synchronous_standby_names = "*";
+    learn(NodeSeen{});
+    end_action();
+    EXPECT_FALSE(agent->failures().contains("verify_sync"));
+}
+
+TEST_F(RecordExchange, WritesNothingOnAProbeFromBeforeTheLastAction) {
+    know(record(out_of_sync));
+    begin();
+    const auto action = show(record(out_of_sync)).begin.value();
+    view.at += 1ms;
+    learn(ActionEnded{action});
+    EXPECT_FALSE(learn(NodeSeen{}).record);
+}
+
+TEST(SyncRecordText, IsReadBackWholeOrNotAtAll) {
+    const std::vector nodes{called("a, */ b|c"), called("b")};
+    const SyncRecord record{4'000'000'000, 2, SyncState::out_of_sync, 9, nodes[0], Lsn{0x1234}, WallTime{1234567us}};
+    const auto text = to_string(record);
+    EXPECT_EQ(parse_sync_record(text, nodes), record);
+    EXPECT_EQ(read_word(text_of({.promise = {}, .reached = {}, .record = record}), nodes).record, record);
+    EXPECT_EQ(text.find_first_of(" *|"), std::string::npos);
+
+    EXPECT_FALSE(parse_sync_record(text, {called("b")}));
+    for (std::size_t length = 0; length < text.size(); ++length)
+        EXPECT_FALSE(parse_sync_record(text.substr(0, length), nodes));
+}
+
+}  // namespace pgcm::failover::record_exchange_test
