@@ -166,7 +166,9 @@ class Etcd:
 
     def vote(self, cluster="main", voter="etcd"):
         """The value of the key, or an empty one."""
-        return json.loads(self.ctl("get", f"/pgcm/{cluster}/vote/{voter}", "--print-value-only").expect(0).out or "{}")
+        # A test may have made each login of etcd take seconds.
+        read = self.ctl("--command-timeout=50s", "get", f"/pgcm/{cluster}/vote/{voter}", "--print-value-only")
+        return json.loads(read.expect(0).out or "{}")
 
     def sync_record(self, cluster="main"):
         """Its fields, or none."""
