@@ -160,6 +160,7 @@ asio::awaitable<Result<void>> claim_name(const config::Config& config, std::stri
 asio::awaitable<Result<void>> release_name(const config::Config& config, Edition last) {
     auto done = co_await record_membership(config, last);
     if (done) done = co_await clear_logins(config);
+    if (done) done = co_await set_key(config, sync_record_key, std::nullopt);
     if (done) done = co_await set_key(config, owner_key, std::nullopt);
     co_return done;
 }
