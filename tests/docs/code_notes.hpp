@@ -87,6 +87,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
      {"warning",
       "For 3 s it was unreachable, was not repointed, lacked a node's file, had an entry that does not follow the "
       "primary, or shared its address with another process."}},
+    {AlertCode::out_of_sync, {"warning", "With adaptive durability, while the third voter's record says so."}},
     {AlertCode::virtual_ip_failed,
      {"warning", "This agent cannot assign the address, or another agent is configured without it."}},
     {AlertCode::failover_impossible,

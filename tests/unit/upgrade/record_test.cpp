@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "../temporary_folder.hpp"
+#include "os/files.hpp"
 
 namespace pgcm::upgrade {
 namespace {
