@@ -5,6 +5,19 @@
 #include <boost/asio/post.hpp>
 
 namespace pgcm::agent {
+namespace {
+
+// A dry run writes no record. And a third voter that does not answer the probes is not read: each further client of an
+// overloaded etcd begins logins of its own, which keep it overloaded.
+bool is_skipped(const failover::Output& output, bool dry_run) {
+    if (!output.record->replacement.empty()) return dry_run;
+    if (!output.turn) return false;
+
+    const auto reach = output.turn->view.witnesses.front().reach;
+    return reach != Reach::accepting && reach != Reach::unknown;
+}
+
+}  // namespace
 
 LeaseExecutor::LeaseExecutor(asio::io_context& io, const config::Config& config, const AgentContext& around,
                              bool dry_run, postgres::Resolver& resolver, const failover::Failover& failover,
@@ -54,7 +67,10 @@ void LeaseExecutor::carry_out(const failover::Output& output) {
     if (output.turn) feed(failover_.state().serving_since.has_value());
     if (output.lease_file) write(*output.lease_file);
     for (const auto& [voter, ask] : output.ask) voters_.ask(voter, ask);
-    if (output.record) exchange(*output.record);
+    if (output.record && is_skipped(output, dry_run_))
+        asio::post(io_, [this] { tell_(failover::RecordReplied{}); });
+    else if (output.record)
+        exchange(*output.record);
     for (const auto& node : output.check_death)
         voters_.check_death(node, [this, node](BootTime asked, bool dead) {
             tell_(failover::DeathChecked{node, asked, dead});
@@ -62,8 +78,6 @@ void LeaseExecutor::carry_out(const failover::Output& output) {
 }
 
 void LeaseExecutor::exchange(failover::RecordRequest request) {
-    if (dry_run_ && !request.replacement.empty()) return asio::post(io_, [this] { tell_(failover::RecordReplied{}); });
-
     const auto ended = [this](const std::exception_ptr& bug, const Result<std::string>& record) {
         if (stopping_) return;
         if (bug) std::rethrow_exception(bug);

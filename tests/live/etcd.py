@@ -167,7 +167,8 @@ class Etcd:
     def vote(self, cluster="main", voter="etcd"):
         """The value of the key, or an empty one."""
         # A test may have made each login of etcd take seconds.
-        read = self.ctl("--command-timeout=50s", "get", f"/pgcm/{cluster}/vote/{voter}", "--print-value-only")
+        read = self.ctl("--dial-timeout=50s", "--command-timeout=50s", "get", f"/pgcm/{cluster}/vote/{voter}",
+                        "--print-value-only")
         return json.loads(read.expect(0).out or "{}")
 
     def sync_record(self, cluster="main"):
