@@ -14,7 +14,7 @@ class Witnesses(Scenario):
     def make_cluster(self):
         cluster = LocalCluster()
         first = cluster.add_node()
-        line = cluster.init(first)
+        line = cluster.init(first, "auto")  # two_nodes_test.py has the default, whose standby would not ask for votes
         cluster.start_agents(first)
         cluster.add_standbys(line, 1)
         type(self).witness = WitnessServer(first, f"{cluster.subnet}.200")

@@ -256,6 +256,10 @@ TEST_F(StandbyOfTwo, TheElectionIsBlockedOnlyWithoutTheThirdVotersPromise) {
     EXPECT_FALSE(assess_election(view, policy));
     record_everywhere(record(out_of_sync));
     EXPECT_EQ(assess_election(view, policy).value().node, called("b"));
+
+    policy.sync_adaptive = false;
+    publish("b", record(in_sync, "a", 5, 4), " abstains");
+    EXPECT_TRUE(assess_election(view, policy)) << "a record from before helps no strict cluster";
 }
 
 }  // namespace pgcm::failover::adaptive_election_test

@@ -214,9 +214,10 @@ TEST_F(PrimaryOfTwo, NeverCommitsAloneWhileTheClusterBecomesStrict) {
 
 TEST_F(PrimaryOfTwo, ForgetsTheRecordUnderOtherRules) {
     policy.sync_adaptive = false;
-    state.record_status = RecordStatus::unknown;
     be_alone();
+    state.record_status = RecordStatus::lost;
     lose(b());
+    EXPECT_FALSE(decide().records);
     EXPECT_EQ(decide().actions, sets_names(names_of_a));
     EXPECT_FALSE(state.sync_record);
 }

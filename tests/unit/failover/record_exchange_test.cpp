@@ -48,6 +48,11 @@ TEST_F(RecordExchange, IsNoneWithoutAdaptiveDurabilityOrANode) {
     EXPECT_FALSE(last.record);
 
     policy.sync_adaptive = true;
+    b().reach = Reach::unknown;
+    begin();
+    EXPECT_FALSE(last.record) << "nothing can be decided yet";
+
+    b().reach = Reach::accepting;
     policy.local = view.local = std::nullopt;
     begin();
     EXPECT_FALSE(last.record);
