@@ -80,6 +80,8 @@ Members without_transition(Members members) {
 
 void apply_transition(const Members& members, Policy& policy) {
     if (const auto transition = transition_of(members)) transition->apply_to(policy);
+    // Validation has seen the keys, but not the annotation.
+    if (policy.nodes.size() != 2 || policy.witnesses.empty()) policy.sync_adaptive = false;
 }
 
 std::optional<Witness> proposed_witness(const Members& members) try {

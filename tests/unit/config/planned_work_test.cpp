@@ -35,6 +35,14 @@ testing::AssertionResult is_refused(const std::string& toml, const std::string& 
     return testing::AssertionFailure() << error;
 }
 
+TEST(Transition, cannot_make_three_nodes_adaptive) {
+    const SyncRules adaptive{.strict = true, .adaptive = true};
+    const auto members = with_transition(three_members(), {named("nobody"), adaptive, adaptive});
+    const auto policy = under(members).value().policy;
+    EXPECT_TRUE(policy.sync_strict);
+    EXPECT_FALSE(policy.sync_adaptive);
+}
+
 TEST(Poolers, of_the_file_are_no_members) {
     const auto config = parse(two_nodes + pooler_section("app", "host=a port=6432 password=secret"), "f").value();
     ASSERT_EQ(config.poolers.size(), 1U);
