@@ -33,6 +33,7 @@ bool may_be_outdated_by(const View& view, const SwitchoverRequest& asked) {
 }
 
 // The local server, an accepting primary, is asked to hand over: begun, or answered. True when something is done of it.
+// While the answer has to wait, the primary keeps its synchronous standbys and slots as always: commits depend on that.
 bool answers_switchover(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto& asked = local.switchover;
@@ -60,7 +61,10 @@ bool answers_switchover(DecisionContext& context) {
     if (!against.empty() && (is_late || only_slots || may_be_outdated_by(view, *asked))) {
         context.look_again(view.at + soon);
         for (auto& reason : against) context.decision.reasons.push_back(std::move(reason));
-    } else if (!against.empty()) {
+        return false;
+    }
+
+    if (!against.empty()) {
         context.act(ActionKind::decline_switchover, asked->to, list_of(against));
         for (auto& reason : against) context.decision.reasons.push_back(std::move(reason));
     } else if (context.under_lease() && !has_lease(context)) {

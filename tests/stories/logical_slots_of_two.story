@@ -29,6 +29,7 @@ at 1s ask a: nothing
     primary_healthy   a
     switchover_asked  b  from a, by alice
     slots_behind      b  slots orders
+    sync_right        a  names 'ANY 1 ("b", "c")'
   look again in 50ms
 at 20s ask a: nothing
     primary_healthy  a

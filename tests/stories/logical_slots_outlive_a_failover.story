@@ -31,10 +31,11 @@ at 0s ask c: sync_slots c 'orders'
 at 1s ask a: set_sync_names a '*'
     primary_healthy  a
     sync_changes     a  from '', to '*'
-at 2s ask a: nothing
+at 2s ask a: set_sync_names a '*'
     primary_healthy   a
     switchover_asked  b  from a, by alice
     slots_behind      b  slots orders
+    sync_changes      a  from '', to '*'
   look again in 50ms
 at 3s ask b: nothing
     follows  a

@@ -48,6 +48,7 @@ at 1s ask a stale c=1500ms: nothing
     primary_healthy   a
     switchover_asked  c  from a, by alice
     nofailover        c
+    sync_right        a  names ''
   look again in 50ms
 at 1s ask a: decline_switchover c 'nofailover c'
     primary_healthy   a

@@ -15,11 +15,12 @@ at 0s ask a: decline_switchover c 'not_accepting c'
     primary_healthy   a
     switchover_asked  c  from a, by alice
     not_accepting     c  reach refused, message 'Connection refused'
-at 2s ask a: nothing
+at 2s ask a: set_sync_names a 'FIRST 1 ("b")'
     primary_healthy   a
     switchover_asked  c  from a, by alice
     not_accepting     c  reach silent, message 'timeout expired'
     agent_missing     c
+    sync_changes      a  from '', to 'FIRST 1 ("b")'
   look again in 50ms
 at 20s ask a: decline_switchover c 'not_accepting c, agent_missing c'
     primary_healthy   a

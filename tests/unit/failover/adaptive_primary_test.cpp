@@ -124,6 +124,14 @@ TEST_F(PrimaryOfTwo, WaitsForItsStandbyAgainOnceThatHasCaughtUp) {
     EXPECT_EQ(decide().actions, nothing);
 }
 
+TEST_F(PrimaryOfTwo, WaitsForItsStandbyAgainWhileASwitchoverIsUnanswered) {
+    be_alone();
+    const auto later = view.taken_at + 1min;  // the clock went back after the request
+    a().switchover = SwitchoverRequest{"id", a().node, b().node, *a().timeline, "alice", later, later + 1min, ""};
+    EXPECT_TRUE(gives(Rule::switchover_asked));
+    EXPECT_EQ(decide().actions, sets_names(names_of_a));
+}
+
 TEST_F(PrimaryOfTwo, RestoresNamesThatSomebodyHasEmptied) {
     a().synchronous_standby_names = "";
     lose(b());
