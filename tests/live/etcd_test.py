@@ -141,7 +141,8 @@ class Failover(EtcdScenario):
         findings = self.cluster.pgcm(old, "config", "check", "--json").expect(0).json["findings"]
         self.assertEqual([one for one in findings if "etcd" in str(one) or one["code"] == "voters_few"], [])
 
-        until("a synchronous standby", lambda: old.sql("SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'"))
+        until("the record that the standby is in sync", lambda: "in_sync" in self.etcd.sync_record())
+        self.assertEqual(old.value("SELECT sync_state FROM pg_stat_replication"), "quorum")
         with Writer(self.cluster) as writer:
             writer.wait_rows(10, old)
             self.cluster.lose_host(old)
