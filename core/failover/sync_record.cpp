@@ -78,6 +78,12 @@ bool will_lead_alone(const State& state) {
     return state.no_primary_since && may_commit_alone(state, state.asked);
 }
 
+bool ends_committing_alone(const Action& action, const View& view, const Policy& policy) {
+    if (!policy.sync_adaptive || action.kind != ActionKind::set_sync_names || action.value.empty()) return false;
+    const auto& local = *view.local_node();
+    return local.role == Role::primary && local.synchronous_standby_names == "";
+}
+
 const Observation& other_node(const NodeName& node, const View& view) {
     return view.nodes.front().node == node ? view.nodes.back() : view.nodes.front();
 }

@@ -38,4 +38,7 @@ inline milliseconds standby_suspected_after(const Policy& policy) {
 // Of the two data nodes.
 const Observation& other_node(const NodeName& node, const View& view);
 
+// Whether the action makes an adaptive primary wait for its standby again. Its empty names must be in effect first.
+bool ends_committing_alone(const Action& action, const View& view, const Policy& policy);
+
 }  // namespace pgcm::failover

@@ -10,6 +10,7 @@
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/stuck_server.hpp"
+#include "failover/sync_record.hpp"
 #include "model/assert.hpp"
 #include "node/child_call.hpp"
 #include "postgres/lock_keys.hpp"
@@ -87,7 +88,10 @@ class LocalExecutor final : public ActionExecutor {
             case ActionKind::set_sync_names:
             case ActionKind::set_retry_interval:
             case ActionKind::set_replay_delay:
-            case ActionKind::set_standby_slots: co_return co_await alter_system(site, action);
+            case ActionKind::set_standby_slots: {
+                const bool ends_alone = failover::ends_committing_alone(action, view, local_node_.config().policy);
+                co_return co_await alter_system(site, action, ends_alone);
+            }
             case ActionKind::verify_sync: co_return co_await verify_sync(site, action);
             case ActionKind::give_way: co_return co_await stop(site);
             case ActionKind::stop:
@@ -345,12 +349,15 @@ class LocalExecutor final : public ActionExecutor {
         co_return action.node->str() + " has every commit";
     }
 
-    asio::awaitable<Result<std::string>> alter_system(server::Site& site, Action action) {
+    asio::awaitable<Result<std::string>> alter_system(server::Site& site, Action action, bool ends_alone) {
         const std::string setting = action.kind == ActionKind::set_sync_names      ? "synchronous_standby_names"
                                     : action.kind == ActionKind::set_replay_delay  ? "recovery_min_apply_delay"
                                     : action.kind == ActionKind::set_standby_slots ? "synchronized_standby_slots"
                                                                                    : "wal_retrieve_retry_interval";
         if (dry_run_) co_return "would set " + setting + " to '" + action.value + "'";
+        if (ends_alone)
+            if (const auto alone = co_await server::verify_commits_alone(site); !alone) co_return fail(alone.error());
+
         postgres::Session session(co_await asio::this_coro::executor, resolver_);
         const auto opened = co_await session.connect(site.local, site.command_timeout);
         if (!opened) co_return fail(postgres::to_error(opened.error(), "could not log in to the local server"));

@@ -29,11 +29,11 @@ asio::awaitable<Result<void>> wait_for_flush(Site& site, ServerConnection& prima
     co_return fail(ErrorCode::timeout, standby.str() + " has not caught up", "check its disk and network");
 }
 
-}  // namespace
+enum class TestCommit { waits, does_not_wait, stalls };
 
 // With a fast standby the wait is over in microseconds, so a loop in the server watches for it. Only a transaction that
 // has written WAL waits, and any role may create a large object.
-asio::awaitable<Result<bool>> does_commit_wait(ServerConnection& primary) {
+asio::awaitable<Result<TestCommit>> test_commit(ServerConnection& primary) {
     using namespace asio::experimental::awaitable_operators;
     constexpr milliseconds commit_timeout = 1s;
     auto writer = primary.sibling(co_await asio::this_coro::executor);
@@ -53,13 +53,30 @@ END $$)",
         " PERFORM pg_sleep(0.02), lo_unlink(lo_creat(-1)); COMMIT; END LOOP; END $$",
         commit_timeout);
     const auto [watched, committed] = co_await (std::move(watch) && std::move(commit));
-    if (watched) co_return true;
+    if (watched) co_return TestCommit::waits;
 
     constexpr std::string_view no_data_found = "P0002";
-    if (watched.error().sqlstate == no_data_found && committed) co_return false;
-    if (!committed && committed.error().reach == Reach::stalled) co_return false;
+    if (watched.error().sqlstate == no_data_found && committed) co_return TestCommit::does_not_wait;
+    if (!committed && committed.error().reach == Reach::stalled) co_return TestCommit::stalls;
     co_return fail(postgres::to_error(committed ? watched.error() : committed.error(),
                                       "could not test a commit on " + primary.called()));
+}
+
+}  // namespace
+
+asio::awaitable<Result<bool>> does_commit_wait(ServerConnection& primary) {
+    const auto seen = co_await test_commit(primary);
+    co_return seen.map([](TestCommit commit) { return commit == TestCommit::waits; });
+}
+
+asio::awaitable<Result<void>> verify_commits_alone(Site& site) {
+    ServerConnection primary{co_await asio::this_coro::executor, site};
+    if (auto opened = co_await primary.order("log in to", "SELECT 1"); !opened) co_return opened;
+
+    const auto seen = co_await test_commit(primary);
+    if (!seen) co_return fail(seen.error());
+    if (*seen == TestCommit::does_not_wait) co_return Result<void>{};
+    co_return fail(ErrorCode::timeout, "the empty synchronous_standby_names has not taken effect yet");
 }
 
 asio::awaitable<Result<void>> verify_sync(Site& site, NodeName standby, std::string names) {

@@ -8,6 +8,10 @@ namespace pgcm::server {
 // Whether a commit was seen to wait for a synchronous standby. It may go on waiting.
 asio::awaitable<Result<bool>> does_commit_wait(ServerConnection& primary);
 
+// Succeeds once the checkpointer has put empty names into effect. It could otherwise do so after verify_sync() has seen
+// a commit wait by the names from before.
+asio::awaitable<Result<void>> verify_commits_alone(Site& site);
+
 // Succeeds if all later commits of the local primary wait by these names, and the standby has all earlier ones.
 asio::awaitable<Result<void>> verify_sync(Site& site, NodeName standby, std::string names);
 

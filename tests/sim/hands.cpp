@@ -6,6 +6,7 @@
 #include "agent.hpp"
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/sync_record.hpp"
 #include "observe.hpp"
 
 namespace pgcm::sim {
@@ -118,13 +119,16 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
         case ActionKind::restart:
         case ActionKind::give_way: return world_.shut_down(node_, mine(of_this_work([done] { done(nullptr); })));
         case ActionKind::set_sync_names:
-            return step(5ms + host.disk_takes, [this, done, value = action.value] {
-                auto& server = world_.server(node_);
-                if (server.state != ServerState::up) return done(&failed);
-                server.sync_names = value;
-                world_.heed_names(node_);
-                done(nullptr);
-            });
+            return step(5ms + host.disk_takes,
+                        [this, done, value = action.value,
+                         ends_alone = failover::ends_committing_alone(action, view_, failover_->policy())] {
+                            auto& server = world_.server(node_);
+                            if (server.state != ServerState::up || (ends_alone && !server.waits_by.empty()))
+                                return done(&failed);
+                            server.sync_names = value;
+                            world_.heed_names(node_);
+                            done(nullptr);
+                        });
         case ActionKind::verify_sync: return verify_sync(action, std::move(done));
         case ActionKind::switchover: return hand_over(action, std::move(done));
         case ActionKind::decline_switchover:

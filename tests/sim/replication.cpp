@@ -56,14 +56,16 @@ void World::acknowledge(int node, Record row) {
                      name_of_host(later.number) + " does not have");
 }
 
-// Each walsender reads changed settings when it comes to it; one that sends much comes to it late.
+// The checkpointer may put the names into effect long after it has read them, but never after later ones.
 void World::heed_names(int node) {
     if (server(node).waits_by.empty() && host(node).checkpointer_stalls)
         return later(node, 100ms, [this, node] { heed_names(node); });
 
-    const auto heed = [this, node, life = server(node).life, names = server(node).sync_names] {
+    const auto heed = [this, node, life = server(node).life, names = server(node).sync_names,
+                       reading = ++server(node).names_read] {
         auto& s = server(node);
-        if (s.life != life) return;
+        if (s.life != life || reading < s.names_heeded) return;
+        s.names_heeded = reading;
         s.waits_by = names;
         settle_waits(node);
     };

@@ -60,10 +60,11 @@ struct Server {
     std::size_t replayed = 0;
     std::optional<int> upstream;
     std::string sync_names;
-    std::string waits_by;      // what commits wait by: sync_names, or those before (Setting::late_names)
-    bool led_last = false;     // its last life ended as a primary's
-    Term term = 0;             // of the lease that it was promoted with last
-    bool names_itself = true;  // primary_conninfo has the node's name as application_name
+    std::string waits_by;                  // what commits wait by: sync_names, or those before (Setting::late_names)
+    int names_read = 0, names_heeded = 0;  // how often, and which of those readings `waits_by` is
+    bool led_last = false;                 // its last life ended as a primary's
+    Term term = 0;                         // of the lease that it was promoted with last
+    bool names_itself = true;              // primary_conninfo has the node's name as application_name
 
     // Of pg_last_wal_receive_lsn(): empty until this life of the server has streamed.
     std::optional<std::size_t> received;

@@ -246,6 +246,23 @@ TEST_F(PrimaryOfTwo, LetsSubscribersGoOnWhileItCommitsAlone) {
     EXPECT_FALSE(releases());
 }
 
+TEST_F(PrimaryOfTwo, EmptyNamesMustBeInEffectBeforeItWaitsAgain) {
+    const auto needs_proof = [&](const Action& action) { return ends_committing_alone(action, view, policy); };
+    const auto wait_again = sets_names(names_of_a).front();
+    EXPECT_FALSE(needs_proof(wait_again));
+
+    a().synchronous_standby_names = "";
+    EXPECT_TRUE(needs_proof(wait_again));
+    EXPECT_FALSE(needs_proof(sets_names("").front()));
+    EXPECT_FALSE(needs_proof({ActionKind::set_standby_slots, view.local, "pgcm_b"}));
+
+    a().role = Role::standby;
+    EXPECT_FALSE(needs_proof(wait_again));
+    a().role = Role::primary;
+    policy.sync_adaptive = false;
+    EXPECT_FALSE(needs_proof(wait_again));
+}
+
 TEST_F(PrimaryOfTwo, ADecisionToStopWaitingWithoutTheRecordIsABug) {
     Decision decision;
     decision.actions = sets_names("");
