@@ -55,10 +55,12 @@ bool answers_switchover(DecisionContext& context) {
     const auto* target = view.find(asked->to);
     const bool is_late = target != nullptr && target->reach == Reach::silent && target->last_contact &&
                          view.at < *target->last_contact + 2 * (policy.scan_period + policy.probe_timeout);
-    // The command has seen the copies of all logical slots; the last look here may be older.
-    const bool only_slots =
-        std::ranges::all_of(against, [](const Reason& reason) { return reason.rule == Rule::slots_behind; });
-    if (!against.empty() && (is_late || only_slots || may_be_outdated_by(view, *asked))) {
+    // The command has seen the copies of all logical slots; the last look here may be older. And this agent is about to
+    // verify a new sync record.
+    const bool will_pass = std::ranges::all_of(against, [](const Reason& reason) {
+        return reason.rule == Rule::slots_behind || reason.rule == Rule::sync_record_missing;
+    });
+    if (!against.empty() && (is_late || will_pass || may_be_outdated_by(view, *asked))) {
         context.look_again(view.at + soon);
         for (auto& reason : against) context.decision.reasons.push_back(std::move(reason));
         return false;
