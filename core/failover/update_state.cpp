@@ -175,6 +175,18 @@ void note_release(State& state, const View& view, const Policy& policy) {
     if (!state.promise_is_final) state.promise.reset();
 }
 
+// PROTOCOL.md, "Two nodes and a third vote", rule 6. A server that was started again and streams the old timeline was
+// not promoted. Without the record, the old primary never learns of that term.
+void forget_failed_promotion(State& state, const View& view, const Policy& policy) {
+    const auto* local = view.local_node();
+    if (!policy.sync_adaptive || state.record_status != RecordStatus::lost || local == nullptr) return;
+    const bool is_own = state.promotes && state.promotes->postmaster_pid != 0;
+    if (!is_own || !view.host || view.host->postmaster_pid == state.promotes->postmaster_pid) return;
+
+    const bool is_streaming = local->wal_receiver && local->wal_receiver->status == "streaming";
+    if (is_streaming && local->timeline == state.promotes->from) state.promotes.reset();
+}
+
 // Where the configuration excludes promises, those from before bind nobody. If they were kept until promises are
 // enabled again, they would depose a primary that was promoted in between with a lower term.
 void drop_obsolete_promises(State& state, const View& view, const Observation& primary, const Policy& policy) {
@@ -194,6 +206,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     State state = before;
     track_contact(state, view, policy);
     bind_to_local_wal(state, view);
+    forget_failed_promotion(state, view, policy);
     const auto serving = leading(view, state, policy);
     track_self_promotion(state, view, policy, serving);
     if (serving.size() != 1 || serving.front()->node != state.last_primary) state.backed_since.clear();

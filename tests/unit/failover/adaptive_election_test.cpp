@@ -83,6 +83,24 @@ TEST_F(StandbyOfTwo, PreparesToWaitAgainWhenThePrimaryIsBack) {
     EXPECT_EQ(decide().actions, sets_names(names_of_b));
 }
 
+TEST_F(StandbyOfTwo, ForgetsAPromotionThatNeverCameOnceTheRecordIsLost) {
+    const auto is_bound = [&](int postmaster_pid, Timeline from = Timeline{2}) {
+        state.promotes = Promoted{from, 6, postmaster_pid};
+        return update_state(state, view, policy).promotes.has_value();
+    };
+    EXPECT_TRUE(is_bound(76));
+    state.record_status = RecordStatus::lost;
+    EXPECT_FALSE(is_bound(76));
+    EXPECT_TRUE(is_bound(77));
+    EXPECT_TRUE(is_bound(0));
+    EXPECT_TRUE(is_bound(76, Timeline{1}));
+
+    b().wal_receiver->status = "starting";
+    EXPECT_TRUE(is_bound(76));
+    b().wal_receiver.reset();
+    EXPECT_TRUE(is_bound(76));
+}
+
 TEST_F(StandbyOfTwo, AsksForATermAboveThatOfTheRecord) {
     ask_for_term_6();
     know(record(in_sync, "a", 8, 4));
