@@ -24,7 +24,8 @@ void AlertFilter::track_planned_work(const View& view) {
 bool AlertFilter::is_expected(const Alert& alert, BootTime now) const {
     switch (alert.code) {
         case AlertCode::no_primary: return planned_ && planned_->is_primary;
-        case AlertCode::lease_without_primary:             // every promotion begins so
+        case AlertCode::lease_without_primary:  // every promotion begins so
+        case AlertCode::election_blocked:       // a probe may show the record of an election before its winner
         case AlertCode::failover_impossible: return true;  // its cause has an alert of its own
         case AlertCode::node_unreachable: return planned_ && alert.node == planned_->node;
         case AlertCode::no_standby: return planned_.has_value();

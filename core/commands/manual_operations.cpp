@@ -11,6 +11,7 @@
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
+#include "failover/readiness.hpp"
 #include "failover/sync_names.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
@@ -183,6 +184,15 @@ class Command {
             request_.kind == ActionKind::promote  ? failover::against_promotion(view, known(), config_.policy)
             : request_.kind == ActionKind::follow ? failover::against_follow(view, known(), config_.policy, to)
                                                   : failover::against_demotion(view, known(), config_.policy, to);
+        // The operator may take a primary for dead that only this host cannot reach.
+        const auto holder =
+            request_.kind == ActionKind::promote ? failover::cut_off_holder(view, config_.policy) : std::nullopt;
+        if (holder && std::ranges::count(answer_.reasons, Rule::lease_held_elsewhere, &Reason::rule) == 0)
+            answer_.reasons.insert(answer_.reasons.begin(),
+                                   {Rule::lease_held_elsewhere,
+                                    holder,
+                                    {{"votes", "a vote and renews it, so it probably still commits"}}});
+
         auto standing = answer_.reasons;
         if (request_.force)
             std::erase_if(standing, [](const Reason& reason) { return !failover::is_impossible(reason.rule); });

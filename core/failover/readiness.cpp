@@ -138,6 +138,17 @@ Alerts assess_readiness(const View& view, const Policy& policy) {
     return alerts;
 }
 
+std::optional<NodeName> cut_off_holder(const View& view, const Policy& policy) {
+    for (const auto& witness : view.witnesses) {
+        const auto vote = witness.vote.value_or(Vote{});
+        const auto* holder = vote.holder ? view.find(*vote.holder) : nullptr;
+        // etcd shows no age, but its key expires.
+        const bool is_renewed = vote.silent.value_or(0ms) < policy.lease_ttl;
+        if (holder != nullptr && holder->reach == Reach::silent && is_renewed) return holder->node;
+    }
+    return std::nullopt;
+}
+
 std::optional<Alert> assess_election(const View& view, const Policy& policy) {
     if (!primaries(view, cluster_system(view)).empty()) return std::nullopt;
 
@@ -158,7 +169,10 @@ std::optional<Alert> assess_election(const View& view, const Policy& policy) {
     if (best == nullptr) return std::nullopt;
     if (policy.sync_adaptive && !against_third_promise(*best, view, {}, policy)) ++able;
     if (able >= needed) return std::nullopt;
-    return Alert{AlertCode::election_blocked, Severity::critical, best->node, {{"able", able}, {"needed", needed}}};
+
+    Facts facts{{"able", able}, {"needed", needed}};
+    if (const auto holder = cut_off_holder(view, policy)) facts.push_back({"holder", holder->str()});
+    return Alert{AlertCode::election_blocked, Severity::critical, best->node, std::move(facts)};
 }
 
 }  // namespace pgcm::failover

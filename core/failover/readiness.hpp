@@ -7,6 +7,10 @@ namespace pgcm::failover {
 
 Alerts assess_readiness(const View& view, const Policy& policy);
 
+// A node that does not answer here, but whose agent still renews its vote on a witness or in etcd: probably a primary
+// to which only this host has lost its link.
+std::optional<NodeName> cut_off_holder(const View& view, const Policy& policy);
+
 // election_blocked: there is no primary, and none can be elected without a risk to acknowledged commits.
 std::optional<Alert> assess_election(const View& view, const Policy& policy);
 

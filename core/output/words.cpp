@@ -63,7 +63,7 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
      "{needed} needed]"},
     {Rule::lease_out_of_reach,
      "{node|this node} cannot get the lease now[: {within_reach} votes within reach][, {needed} needed]"},
-    {Rule::lease_held_elsewhere, "{node|another node} holds a majority of the votes"},
+    {Rule::lease_held_elsewhere, "{node|another node} holds {votes|a majority of the votes}"},
     {Rule::lease_never_held,
      "{node|the local server} is primary but its agent got no lease in time[: {votes} votes held][, {needed} needed]"},
     {Rule::lease_renewed_first, "the lease of {node|this node} is renewed once more before its server is started"},
@@ -376,8 +376,9 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "the agent of {node|a node} cannot control a pooler[: {message}]; run `pgcm pooler list` there"},
     {AlertCode::election_blocked,
      "{node|the best standby} is not promoted, because that could lose acknowledged commits: too few nodes can vouch "
-     "for their WAL[, {able}][ with {needed} needed]; start the missing nodes, or accept the loss and run "
-     "`pgcm promote --force` there"},
+     "for their WAL[, {able}][ with {needed} needed][; {holder} still renews a vote, so it is probably the primary, "
+     "and only the link to it is down]; bring the missing nodes back, or make sure that they are down, accept the loss "
+     "and run `pgcm promote --force` there"},
     {AlertCode::failover_impossible,
      "a failover may be impossible if the primary {node|of this cluster} is lost now[: {message}]; `pgcm elect "
      "--without {node|NODE}` explains it"},

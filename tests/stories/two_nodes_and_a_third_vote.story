@@ -63,7 +63,7 @@ at 9s elect b: nobody
     -  b  out_of_sync    primary a, since 2026-01-01T00:00:00.000000Z
 at 9s alerts: no_primary
     critical  no_primary
-    critical  election_blocked       b  able 1, needed 2
+    critical  election_blocked       b  able 1, needed 2, holder a
     warning   node_unreachable       a  reach silent, message 'timeout expired'
     warning   lease_without_primary  a  votes 2, needed 2
     warning   out_of_sync            b  primary a, since 2026-01-01T00:00:00.000000Z, lsn 0/5000

@@ -146,6 +146,25 @@ TEST_F(UnusableDirectory, ItsRepairWaitsUntilThePrimarysOwnLockCounts) {
     EXPECT_FALSE(plans(ActionKind::rejoin));
 }
 
+TEST_F(UnusableDirectory, TheAlertNamesAPrimaryThatOnlyThisHostHasLost) {
+    c().rules[agent_session(called("b"))] = "quorum | promises repairing abstains";
+    a().reach = Reach::silent;
+    view.witnesses.resize(2);
+    auto& vote = view.witnesses.back().vote = Vote{called("a"), false, 7, policy.lease_ttl - 1ms};
+    EXPECT_EQ(assess_election(view, policy).value().facts.back(), (Fact{"holder", "a"}));
+
+    vote->silent.reset();
+    EXPECT_EQ(cut_off_holder(view, policy), called("a")) << "etcd";
+    vote->silent = policy.lease_ttl;
+    EXPECT_FALSE(cut_off_holder(view, policy)) << "the session of a host that has lost power";
+
+    vote->silent = 0ms;
+    a().reach = Reach::refused;
+    EXPECT_FALSE(cut_off_holder(view, policy)) << "its server is down";
+    vote->holder = called("removed");
+    EXPECT_FALSE(cut_off_holder(view, policy));
+}
+
 TEST_F(UnusableDirectory, AnAlertNamesTheStandbyToPromoteByForce) {
     c().rules[agent_session(called("b"))] = "quorum | promises repairing";
     EXPECT_FALSE(assess_election(view, policy));
