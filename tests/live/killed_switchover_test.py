@@ -161,6 +161,11 @@ class Any(KilledSwitchover):
             old.agent = None
             until("the third one follows the new one", lambda: new.role() == "primary" and new.value(
                 "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'"))
+            self.cluster.pgcm(third, "switchover", "--yes", "--to", third.name).expect(6)
+            # A command of an earlier release takes no lock.
+            for node in (new, third):
+                node.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity "
+                         "WHERE application_name LIKE 'pgcm-lock/%'", 10)
             self.cluster.pgcm(third, "switchover", "--yes", "--to", third.name, seconds=PATIENCE).expect(0)
             self.assertIn(f"{third.name} took over instead of {new.name}", command.communicate(timeout=PATIENCE)[1])
         self.cluster.start_agents(old)
