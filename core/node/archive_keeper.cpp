@@ -11,6 +11,7 @@ namespace {
 
 // A standby that has not come to stream after this long gets its archive back, because it may need it.
 constexpr milliseconds longest_idle_restriction = 10s;
+constexpr milliseconds replay_stall_before_suspension = 2s;
 
 bool runs_for_election(const failover::Turn& turn) {
     const auto& promise = turn.decision.says.promise;
@@ -50,11 +51,23 @@ void ArchiveKeeper::observe(const failover::Turn& turn, const Policy& policy) {
         return;
     }
 
+    if (is_position_hidden(*local, view.at) && serving.empty()) {
+        work_ = Work::suspend;
+        return;
+    }
+
     // An action that waits for this work counts as an operation, and so would cause the same work again.
     const bool is_settled =
         turn.decision.actions.empty() && serving.size() == 1 && is_done_with_archive(*local, *serving.front(), policy);
     const bool is_overdue = view.at >= *idle_since_ + longest_idle_restriction;
     if (may_be_restricted_ && view.at >= retry_at_ && (is_settled || is_overdue)) work_ = Work::resume;
+}
+
+// A standby without an upstream shows that it has replayed its own WAL only by waiting for more. It never waits while
+// a round of restore_command takes longer than wal_retrieve_retry_interval, and nobody could elect it.
+bool ArchiveKeeper::is_position_hidden(const Observation& local, BootTime now) {
+    if (std::exchange(replayed_, local.replayed) != local.replayed || !local.replays_own_wal) replay_moved_at_ = now;
+    return now >= replay_moved_at_ + replay_stall_before_suspension;
 }
 
 void ArchiveKeeper::equip(server::Site& site) const {
@@ -75,6 +88,18 @@ boost::asio::awaitable<void> ArchiveKeeper::work(server::Site site, Log& log) {
         const auto outcome = co_await server::limit_archive(site, local, server::Restart::allowed);
         if (outcome && *outcome == server::ArchiveOutcome::restarted)
             log.say(Level::warning, "operation", std::string{server::describe(*outcome)});
+        co_return;
+    }
+
+    if (work == Work::suspend) {
+        // After an error it is tried again.
+        const auto suspended = co_await server::suspend_running_restore(site, local);
+        replay_moved_at_ = site.server.data().clock().now();
+        may_be_restricted_ = true;
+        if (!suspended || !*suspended) co_return;
+
+        idle_since_ = replay_moved_at_;
+        log.say(Level::info, "operation", "restore_command is suspended, so that an election sees the end of the WAL");
         co_return;
     }
 

@@ -19,7 +19,9 @@ class ArchiveKeeper {
     boost::asio::awaitable<void> work(server::Site site, Log& log);
 
   private:
-    enum class Work { none, limit, resume };
+    enum class Work { none, limit, suspend, resume };
+
+    bool is_position_hidden(const Observation& local, BootTime now);
 
     Work work_ = Work::none;
     bool observes_ = false;
@@ -28,6 +30,8 @@ class ArchiveKeeper {
     std::optional<BootTime> primary_lost_at_, limited_for_;  // limited_for_: that loss has been dealt with
     std::optional<BootTime> idle_since_;                     // no operation has run, and none is about to
     BootTime retry_at_{};
+    std::optional<Lsn> replayed_;
+    BootTime replay_moved_at_{};  // or the position was known, or a suspension was tried
 };
 
 }  // namespace pgcm::node

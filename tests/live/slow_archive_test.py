@@ -58,6 +58,16 @@ class Remote(ArchiveScenario):
         self.assertNotIn("pg_basebackup", standby.log())
 
 
+class RemoteAfterAPowerLoss(ArchiveScenario):
+    def test_restarted_standbys_elect_a_primary(self):
+        """Between such calls the servers never wait for WAL, which would show that they have replayed their own."""
+        self.set_restore_command("sleep 0.3; exit 1")
+        for node in self.cluster:
+            self.cluster.lose_host(node)
+        self.cluster.start_agents(*self.standbys)
+        self.wait_for_commit(90)
+
+
 class HangingAtTheStart(ArchiveScenario):
     def test_restarted_standby_acknowledges_commits_alone(self):
         self.set_restore_command("sleep 500")
