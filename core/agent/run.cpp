@@ -293,6 +293,8 @@ class Runner {
         auto fresh = options_.reread(std::nullopt);
         if (!fresh) return fail(fresh.error());
         config_ = std::move(*fresh);
+        // Closing would not release them while a child that was just forked has copies of the descriptors.
+        for (auto& lock : data_directory_locks_) lock.unlock();
         data_directory_locks_.clear();
         remembered = node::load_state(config_.state_dir, boot_).state;
         inherited_ = {};
