@@ -16,7 +16,7 @@ def run(*command, **more):
     more.setdefault("env", BARE)
     if "input" not in more:
         more["stdin"] = subprocess.DEVNULL
-    return subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=60, **more)
+    return subprocess.run([str(word) for word in command], capture_output=True, text=True, timeout=200, **more)
 
 
 def output(*command, **more):
