@@ -32,6 +32,11 @@ class Defaults(DefaultCluster):
         self.primary.sql("CHECKPOINT", 30)
         self.primary.sql("CREATE TABLE bulk AS SELECT repeat('x', 1000) FROM generate_series(1, 30000)", 60)
         until("the standbys replay it", lambda: all(node.value("SELECT to_regclass('bulk')") for node in self.standbys))
+        # The agent estimates the recovery from its last probes.
+        end = self.primary.value("SELECT pg_current_wal_lsn() - '0/0'")
+        until("the agent has seen it", lambda: all(
+            self.primary.value(f"SELECT '{node['replayed'] or '0/0'}'::pg_lsn - '0/0' >= {end}")
+            for node in self.primary.get("/view")[1]["nodes"] if node["role"] == "standby"))
         with self.application():
             self.primary.crash()
             new = self.cluster.wait_primary(self.primary)
