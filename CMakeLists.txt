@@ -30,6 +30,7 @@ pgcm_room(operation node)
 pgcm_room(commands  operation)
 pgcm_room(bootstrap commands)
 pgcm_room(upgrade   bootstrap)
+pgcm_room(backup    upgrade)
 target_link_libraries(pgcm_etcd PRIVATE OpenSSL::SSL OpenSSL::Crypto)
 
 file(GLOB cmd_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cmd/*.cpp)
@@ -40,7 +41,7 @@ else()
     list(APPEND cmd_sources cmake/arc4random.cpp)
 endif()
 add_executable(pgcm ${cmd_sources})
-target_link_libraries(pgcm PRIVATE pgcm_agent pgcm_upgrade pgcm_bootstrap pgcm_commands pgcm_preflight CLI11::CLI11)
+target_link_libraries(pgcm PRIVATE pgcm_agent pgcm_backup pgcm_bootstrap pgcm_commands pgcm_preflight CLI11::CLI11)
 target_compile_definitions(pgcm PRIVATE PGCM_VERSION="${PROJECT_VERSION}")
 set_target_properties(pgcm PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 # Starting is most of what a short command costs: libstdc++ as a shared library has 4,000 symbols to be looked up then.
@@ -48,7 +49,7 @@ target_link_options(pgcm PRIVATE $<$<CONFIG:Release>:-static-libstdc++ -Wl,-O1 -
 
 # These run once per command or spend their time waiting for servers; -O2 would only lengthen the build.
 foreach(target pgcm pgcm_bootstrap pgcm_commands pgcm_config pgcm_etcd pgcm_operation pgcm_preflight pgcm_server
-        pgcm_upgrade)
+        pgcm_upgrade pgcm_backup)
     target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
 endforeach()
 

@@ -20,7 +20,7 @@ if(CMAKE_CROSSCOMPILING) # dpkg knows the libraries of this host only
 endif()
 set(CPACK_DEBIAN_PACKAGE_DEPENDS
     "${libraries}init-system-helpers (>= 1.54), systemd | systemd-standalone-sysusers, systemd | systemd-standalone-tmpfiles")
-set(CPACK_DEBIAN_PACKAGE_SUGGESTS "postgresql")
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "postgresql, pgbackrest")
 set(CPACK_DEBIAN_PACKAGE_DESCRIPTION "pgcm runs beside each PostgreSQL server of a cluster and keeps the cluster
 supplied with exactly one primary: it promotes the best standby when the
 primary is lost, brings a former primary back as a standby, and keeps

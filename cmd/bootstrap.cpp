@@ -2,6 +2,7 @@
 #include <filesystem>
 #include <iostream>
 
+#include "backup_flags.hpp"
 #include "bootstrap/set_up.hpp"
 #include "config/directory.hpp"
 #include "config/etcd.hpp"
@@ -43,6 +44,27 @@ struct SetUpFlags {
         complete.dry_run = change.dry_run;
         complete.progress = progress(options);
         return complete;
+    }
+};
+
+struct InitRestoreFlags {
+    bool restores = false;
+    RepositoryFlags repository;
+    TargetFlags target;
+
+    void add_to(CLI::App& command, CLI::Option* adopt) {
+        auto* flag = command.add_flag("--restore", restores, "Take the data from a backup repository")->excludes(adopt);
+        for (const auto& options : {repository.add_to(command), target.add_to(command)})
+            for (auto* option : options) option->needs(flag);
+    }
+
+    Result<bootstrap::SetUp> init(const std::string& cluster, const bootstrap::SetUpRequest& request,
+                                  WallTime now) const {
+        if (!restores) return bootstrap::init(cluster, request);
+        const auto settings = repository.settings(cluster);
+        const auto wanted = target.target(now);
+        if (!settings || !wanted) return fail(settings ? wanted.error() : settings.error());
+        return backup::init_from_backup(cluster, request, *settings, *wanted);
     }
 };
 
@@ -121,7 +143,8 @@ Command add_init(CLI::App& app, Options& options) {
         ->type_name("NAME");
     command->add_option("--http-port", flags->request.http_port, "The agents' HTTP port; they also use the next port")
         ->type_name("PORT");
-    command->add_flag("--adopt", flags->request.adopt, "Use a running server; do not create or start one");
+    auto* adopt =
+        command->add_flag("--adopt", flags->request.adopt, "Use a running server; do not create or start one");
     command->add_flag("--restart", flags->request.restart,
                       "Restart the server for new settings even if clients are connected");
     std::vector<std::pair<std::string, std::optional<config::Durability>>> durabilities;
@@ -131,6 +154,8 @@ Command add_init(CLI::App& app, Options& options) {
                "adaptive (default), auto, strict, relaxed or async")
         ->type_name("MODE");
     add_etcd_options(*command, flags->request.etcd);
+    auto restore = std::make_shared<InitRestoreFlags>();
+    restore->add_to(*command, adopt);
     flags->add_to(*command, true);
     return {command, [=, &options]() -> Result<int> {
                 auto request = flags->complete(options);
@@ -138,8 +163,8 @@ Command add_init(CLI::App& app, Options& options) {
                 if (command->count("--http-port") > 0 && (request->http_port < 1024 || request->http_port > 65534))
                     return fail(ErrorCode::usage, "--http-port must be between 1024 and 65534");
                 request->agree = [&](const std::string& plan) { return flags->change.confirm(options, plan); };
-                return tell_line(bootstrap::init(cluster->value_or(options.instance.value_or("main")), *request),
-                                 options);
+                const auto name = cluster->value_or(options.instance.value_or("main"));
+                return tell_line(restore->init(name, *request, options.clock.wall()), options);
             }};
 }
 

@@ -78,6 +78,7 @@ std::vector<Command> add_commands(CLI::App& app, Options& options) {
     add_group("Monitor", {add_status, add_history, add_elect, add_probe, add_serve});
     add_group("Plan work", {add_switchover, add_maintenance, add_pause, add_resume, add_restart, add_settings,
                             add_upgrade, add_operation});
+    add_group("Back up and restore", {add_backup, add_restore});
     add_group("Repair", {add_rebuild, add_follow, add_demote, add_promote, add_sync_standby, add_recover});
     add_group("Run the agent", {add_watch});
     if (has_service_manager()) add_group("Run the agent", {add_service});

@@ -1,6 +1,8 @@
 // operation: shows, follows or cancels the planned operation.
 #include <fmt/format.h>
 
+#include <iostream>
+
 #include "exit.hpp"
 #include "output/human.hpp"
 #include "output/units.hpp"
@@ -38,7 +40,7 @@ Result<int> show_operation(bool waits, const Options& options) {
 
     const auto& operation = **stored;
     if (!waits) return print_operation(operation, false, options);
-    const auto patience = operation.is_of_upgrade() ? no_deadline : 0ms;
+    const auto patience = operation.has_coordinator() ? no_deadline : 0ms;
     const auto ended =
         commands::follow_operation(cluster, operation.id, {progress(options), patience}).and_then(commands::outcome_of);
     return tell_operation(ended, false, options);
@@ -49,6 +51,16 @@ Result<int> show_operation(bool waits, const Options& options) {
 Result<int> tell_operation(const Result<PlannedOperation>& operation, bool dry_run, const Options& options) {
     if (!operation) return fail(operation.error());
     return tell(commands::CommandResult{{}, {}, operation->title, operation->report(dry_run)}, options);
+}
+
+Result<void> agree_to_plan(const std::string& plan, const ChangeOptions& flags, const Options& options) {
+    if (!flags.yes && !flags.dry_run) return flags.confirm(options, plan);
+    if (options.quiet) return {};
+    if (options.for_people())
+        std::cerr << plan << "\n";
+    else
+        progress(options)(operation::step_of("plan", "state the consequences", StepState::done, plan));
+    return {};
 }
 
 Result<int> run_planned(operation::BlockingCluster& cluster, const Result<PlannedOperation>& planned,

@@ -91,6 +91,8 @@ Command add_dsn(CLI::App& app, Options& options);
 Command add_pooler(CLI::App& app, Options& options);
 Command add_operation(CLI::App& app, Options& options);
 Command add_upgrade(CLI::App& app, Options& options);
+Command add_backup(CLI::App& app, Options& options);
+Command add_restore(CLI::App& app, Options& options);
 // Parts of `pgcm config`.
 Command add_config_monitor(CLI::App& config, Options& options);
 Command add_config_haproxy(CLI::App& config, Options& options);

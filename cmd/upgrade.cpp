@@ -39,17 +39,6 @@ Result<int> check_upgrade(const config::Config& config, const upgrade::Target& t
                  check->first_problem() ? refused : done);
 }
 
-// The plan says what may be lost, so it is shown with --yes too: as text, or as a step among those in JSON.
-Result<void> agree_to_upgrade(const std::string& plan, const ChangeOptions& flags, const Options& options) {
-    if (!flags.yes && !flags.dry_run) return flags.confirm(options, plan);
-    if (options.quiet) return {};
-    if (options.for_people())
-        std::cerr << plan << "\n";
-    else
-        progress(options)(operation::step_of("plan", "state the consequences", StepState::done, plan));
-    return {};
-}
-
 Result<int> run_upgrade(const UpgradeArguments& arguments, const Options& options) {
     const bool goes_back = arguments.rolls_back || arguments.abandons;
     if (std::ranges::count(std::array{arguments.to.has_value(), goes_back, arguments.finishes}, true) != 1)
@@ -60,7 +49,7 @@ Result<int> run_upgrade(const UpgradeArguments& arguments, const Options& option
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
 
-    const auto agree = [&](const std::string& plan) { return agree_to_upgrade(plan, arguments.flags, options); };
+    const auto agree = [&](const std::string& plan) { return agree_to_plan(plan, arguments.flags, options); };
     const upgrade::CommandOptions wanted{arguments.flags.dry_run, progress(options), agree, !arguments.never_links};
     if (arguments.checks) return check_upgrade(*config, *target, wanted, options);
 

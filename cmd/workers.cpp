@@ -1,6 +1,9 @@
 // The commands that agents and the systemd unit start, and that are not for users.
 #include "node/workers.hpp"
 
+#include "backup/backup_worker.hpp"
+#include "backup/orders.hpp"
+#include "backup/restore_host.hpp"
 #include "commands/planned/worker.hpp"
 #include "config/load.hpp"
 #include "exit.hpp"
@@ -22,13 +25,20 @@ Result<config::Config> node_configuration(const std::string& path) {
 
 Result<int> answer_upgrade_order(const std::string& config_file) {
     const auto answer = node_configuration(config_file).and_then([](const config::Config& config) {
-        return read_text("-", 1).and_then(
-            [&](const std::string& order) { return upgrade::execute_order(config, order); });
+        return read_text("-", 1).and_then([&](const std::string& order) {
+            return backup::is_backup_order(order) ? backup::execute_backup_order(config, order)
+                                                  : upgrade::execute_order(config, order);
+        });
     });
     const auto text = node::pack_result(answer);
     if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size())
         return fail("could not write to standard output");
     return done;
+}
+
+Result<void> work_on_upgrade_or_restore(const config::Config& config) {
+    return backup::has_restore_record(config.state_dir) ? backup::work_on_restore(config)
+                                                        : upgrade::work_on_upgrade(config);
 }
 
 boost::asio::awaitable<bool> pause_anyway(node::PoolerPause& pause) {
@@ -42,7 +52,9 @@ std::optional<Result<int>> run_worker(std::string_view command, const std::strin
     const auto exit_code = []() -> int { return done; };
     if (command == node::operation_worker_command) return commands::work_on_operation(config_file).map(exit_code);
     if (command == node::upgrade_worker_command)
-        return node_configuration(config_file).and_then(upgrade::work_on_upgrade).map(exit_code);
+        return node_configuration(config_file).and_then(work_on_upgrade_or_restore).map(exit_code);
+    if (command == node::backup_worker_command)
+        return node_configuration(config_file).and_then(backup::work_on_backups).map(exit_code);
     if (command == node::upgrade_order_command) return answer_upgrade_order(config_file);
     return std::nullopt;
 }

@@ -31,7 +31,7 @@ _pgcm_files() {
 }
 
 _pgcm() {
-    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover maintenance pause resume sync-standby watch serve config history witness recover hba dsn pooler operation upgrade"
+    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover maintenance pause resume sync-standby watch serve config history witness recover hba dsn pooler operation upgrade backup restore"
     local global="-c --config -I --instance --json --table -v --verbose -q --quiet --color --timeout -h --help -V --version"
     local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} command='' part='' config='' word i flags=''
     COMPREPLY=()
@@ -46,7 +46,7 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --keep | --via | --tcp-timeout | --at | --bin-dir | --set | --reset | --without)
+            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --keep | --via | --tcp-timeout | --at | --bin-dir | --set | --reset | --without | --repository | --options | --program | --stanza | --every | --full-every | --to-point)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
                 ((++i < COMP_CWORD)) || continue
                 [[ $word == -c || $word == --config ]] && config=--config=${COMP_WORDS[i]/#\~/$HOME}
@@ -58,9 +58,9 @@ _pgcm() {
     done
 
     case $prev in
-        -c | --config | --http-config | --view | --replay | --journal | --export | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file) _pgcm_files "$cur"; return ;;
+        -c | --config | --http-config | --view | --replay | --journal | --export | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --options | --program) _pgcm_files "$cur"; return ;;
         -I | --instance) _pgcm_offer "$cur" < <(_pgcm_instances); return ;;
-        --pgdata | --output | --dir | --bin-dir) _pgcm_files "$cur" -d; return ;;
+        --pgdata | --output | --dir | --bin-dir | --repository) _pgcm_files "$cur" -d; return ;;
         --format) _pgcm_offer "$cur" < <(printf '%s\n' libpq uri jdbc asyncpg); return ;;
         --color) _pgcm_offer "$cur" < <(printf '%s\n' auto always never); return ;;
         --method) _pgcm_offer "$cur" < <(printf '%s\n' auto rewind basebackup pgbackrest barman); return ;;
@@ -71,14 +71,16 @@ _pgcm() {
             return
             ;;
         --without) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
-        --to) [[ $command == upgrade ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
+        --to) [[ $command =~ ^(upgrade|init|backup|restore)$ ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
         --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position | --reset) return ;;
         --dbname | --user | --bind | --database | --keep | --via | --tcp-timeout | --at | --set | --http-port | --etcd) return ;;
+        --stanza | --every | --full-every | --to-point) return ;;
+        --timeline) [[ $command == history ]] || return ;;
     esac
 
     if [[ $cur == -* ]]; then
         case $command in
-            init) flags="--cluster --http-port --address --name --pgdata --adopt --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file -n --dry-run -y --yes" ;;
+            init) flags="--cluster --http-port --address --name --pgdata --adopt --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --restore --repository --options --program --stanza --every --full-every --to --to-point --timeline -n --dry-run -y --yes" ;;
             join) flags="--address --name --pgdata -n --dry-run" ;;
             alter) flags="--addresses -n --dry-run" ;;
             remove | rebuild | recover) flags="-n --dry-run -y --yes" ;;
@@ -101,6 +103,7 @@ _pgcm() {
             dsn) flags="--format --readers --pooler --via --tcp-timeout --dbname --user" ;;
             operation) flags="--wait --cancel -n --dry-run" ;;
             upgrade) flags="--to --check --bin-dir --set --no-link --rollback --finish --abandon -n --dry-run -y --yes" ;;
+            restore) flags="--to --to-point --timeline --undo --finish --abandon -n --dry-run -y --yes" ;;
         esac
         case "$command $part" in
             'config check') flags="--offline" ;;
@@ -109,6 +112,10 @@ _pgcm() {
             'config haproxy') flags="--bind" ;;
             'config pgbouncer') flags="--output --dir --database --keep -n --dry-run" ;;
             'witness remove' | 'hba remove') flags="-n --dry-run -y --yes" ;;
+            'backup setup') flags="--repository --options --program --stanza --every --full-every --replace -n --dry-run -y --yes" ;;
+            'backup now') flags="--full -n --dry-run" ;;
+            'backup drill') flags="--to --to-point --timeline -n --dry-run" ;;
+            'backup off') flags="-n --dry-run -y --yes" ;;
             'hba add') flags="--position -n --dry-run -y --yes" ;;
         esac
         _pgcm_offer "$cur" < <(printf '%s\n' $flags $global)
@@ -120,6 +127,7 @@ _pgcm() {
         alter | maintenance | pause | resume) [[ -z $part ]] && _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
         remove | rebuild | restart) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config") ;;
         probe) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config" nodes poolers) ;;
+        backup) [[ -z $part ]] && _pgcm_offer "$cur" < <(printf '%s\n' setup now list drill off) ;;
         hba) [[ -z $part ]] && _pgcm_offer "$cur" < <(printf '%s\n' list add remove) ;;
         witness)
             case $part in

@@ -11,7 +11,7 @@ function __pgcm_words
         switch $token
             case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --addresses --pgdata --durability --position \
                 --format --dbname --user --bind --output --dir --database --keep --via --tcp-timeout --at --bin-dir --set --reset --without -I --instance --http-port --http-config \
-                --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file
+                --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --repository --options --program --stanza --every --full-every --to-point
                 set value yes
             case '-*'
             case '*'
@@ -108,6 +108,8 @@ complete -c pgcm -n __pgcm_needs_command -a dsn -d 'Print a connection string by
 complete -c pgcm -n __pgcm_needs_command -a pooler -d 'List, add or remove the PgBouncers that follow the primary'
 complete -c pgcm -n __pgcm_needs_command -a operation -d 'Show, wait for or cancel the work that the agents carry out'
 complete -c pgcm -n __pgcm_needs_command -a upgrade -d 'Upgrade all nodes to a new major version of PostgreSQL'
+complete -c pgcm -n __pgcm_needs_command -a backup -d 'Set up archiving and backups, take one, or test a restore'
+complete -c pgcm -n __pgcm_needs_command -a restore -d 'Restore the whole cluster to a point in time'
 
 complete -c pgcm -n '__pgcm_at init' -l cluster -x -d 'Cluster name'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l address -x -d 'Address that the other nodes connect to'
@@ -170,12 +172,32 @@ complete -c pgcm -n '__pgcm_at upgrade' -l no-link -d 'Never use hard links: eac
 complete -c pgcm -n '__pgcm_at upgrade' -l rollback -d 'Return to the old copy, and lose the writes since the upgrade'
 complete -c pgcm -n '__pgcm_at upgrade' -l finish -d 'Delete the unused copy on all nodes'
 complete -c pgcm -n '__pgcm_at upgrade' -l abandon -d 'Leave an upgrade whose primary is lost'
-for command in init remove rebuild restart settings promote demote switchover maintenance pause recover upgrade 'config monitor' 'witness remove' 'hba add' 'hba remove'
+complete -c pgcm -n '__pgcm_at init' -l restore -d 'Take the data from a backup repository'
+for command in init 'backup setup'
+    complete -c pgcm -n "__pgcm_at $command" -l repository -x -a '(__fish_complete_directories)' -d 'A directory that all hosts share'
+    complete -c pgcm -n "__pgcm_at $command" -l options -r -F -d "pgBackRest's options"
+    complete -c pgcm -n "__pgcm_at $command" -l program -r -F -d 'Use this program instead of pgBackRest'
+    complete -c pgcm -n "__pgcm_at $command" -l stanza -x -d 'The name in the repository'
+    complete -c pgcm -n "__pgcm_at $command" -l every -x -d 'Time between backups, or off'
+    complete -c pgcm -n "__pgcm_at $command" -l full-every -x -d 'Time between full backups'
+end
+for command in init restore 'backup drill'
+    complete -c pgcm -n "__pgcm_at $command" -l to -x -d 'A time or an LSN'
+    complete -c pgcm -n "__pgcm_at $command" -l to-point -x -d 'A restore point'
+    complete -c pgcm -n "__pgcm_at $command" -l timeline -x -d 'The timeline to follow'
+end
+complete -c pgcm -n '__pgcm_at backup setup' -l replace -d 'Replace an archive_command that is in use'
+complete -c pgcm -n '__pgcm_at backup now' -l full -d 'A full backup'
+complete -c pgcm -n '__pgcm_at restore' -l undo -d 'Return to the data from before the restore'
+complete -c pgcm -n '__pgcm_at restore' -l finish -d 'Delete the kept data on all nodes'
+complete -c pgcm -n '__pgcm_at restore' -l abandon -d 'Leave a restore whose primary is lost'
+for command in init remove rebuild restart settings promote demote switchover maintenance pause recover upgrade 'config monitor' 'witness remove' 'hba add' 'hba remove' \
+    restore 'backup setup' 'backup off'
     complete -c pgcm -n "__pgcm_at $command" -s y -l yes -d 'Do not prompt for confirmation'
 end
 for command in init join alter remove rebuild restart settings promote demote follow switchover maintenance pause resume sync-standby watch \
     recover operation upgrade 'config set' 'config unset' 'config monitor' 'config pgbouncer' 'witness add' 'witness remove' 'hba add' \
-    'hba remove' 'pooler add' 'pooler remove'
+    'hba remove' 'pooler add' 'pooler remove' restore 'backup setup' 'backup now' 'backup drill' 'backup off'
     complete -c pgcm -n "__pgcm_at $command" -s n -l dry-run -d 'Show what would be done, without changing anything'
 end
 complete -c pgcm -n '__pgcm_at watch' -l once -d 'Run one iteration, for cron and timers'
@@ -204,6 +226,12 @@ complete -c pgcm -n '__pgcm_at config pgbouncer' -l keep -x -d 'An entry of pgbo
 complete -c pgcm -n '__pgcm_needs_part witness' -a add -d 'Add a witness'
 complete -c pgcm -n '__pgcm_needs_part witness' -a remove -d 'Remove a witness'
 complete -c pgcm -n '__pgcm_at witness remove' -a '(__pgcm_nodes witnesses poolers)' -d Witness
+
+complete -c pgcm -n '__pgcm_needs_part backup' -a setup -d 'Archive to a repository from all nodes, and schedule backups'
+complete -c pgcm -n '__pgcm_needs_part backup' -a now -d 'Take a backup on the primary, and wait for it'
+complete -c pgcm -n '__pgcm_needs_part backup' -a list -d 'Show the backups, and what can be restored'
+complete -c pgcm -n '__pgcm_needs_part backup' -a drill -d 'Restore beside the local server, and check the result'
+complete -c pgcm -n '__pgcm_needs_part backup' -a off -d 'Stop archiving and taking backups'
 
 complete -c pgcm -n '__pgcm_needs_part pooler' -a list -d 'Show where each pooler points'
 complete -c pgcm -n '__pgcm_needs_part pooler' -a add -d 'Let the agents pause and repoint a PgBouncer'

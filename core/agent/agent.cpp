@@ -75,8 +75,11 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
     };
     if (options_.dry_run) return;
     host_checks_.emplace(io, config_);
-    if (!options_.once)
+    if (!options_.once) {
         node_checker_.emplace(io.get_executor(), config_, around_.clock, observer_, local_node_->data());
+        archive_tracker_.emplace(io.get_executor(), config_, around_.clock, observer_.resolver(), around_.disk,
+                                 poster_.post(), around_.log);
+    }
     hooks_ = std::make_unique<node::Hooks>(io.get_executor(), config_, around_.clock,
                                            [this](node::Level level, const std::string& text, const Facts& facts) {
                                                around_.log.say(level, "hook", text, facts);
@@ -119,6 +122,9 @@ std::string Agent::status_message() const {
         if (local.role == Role::primary || local.wal_receiver)
             std::erase_if(alerts, [](const Alert& alert) { return alert.code == AlertCode::operation_failed; });
 
+        const bool is_archiving = local.role == Role::primary && local.archives && host_checks_;
+        if (const auto window = is_archiving ? host_checks_->backup_window() : std::nullopt)
+            message = with_backup_window(std::move(message), *window);
         message = failover::with_unreachable_witnesses(std::move(message), *last_view_);
         message = failover::with_host_alerts(std::move(message), alerts, *last_view_);
     }
@@ -166,6 +172,7 @@ failover::Output Agent::step(failover::Learned learned) {
     if (output.turn) poolers_.observe(output.turn->view);
     if (output.turn && virtual_ip_) virtual_ip_->observe(output.turn->view);
     if (output.turn && node_checker_) node_checker_->observe(output.turn->view, working_ > 0 || output.begin);
+    if (output.turn && archive_tracker_) archive_tracker_->observe(output.turn->view, at_work_ || output.begin);
     if (output.state) write_state(*output.state);
     if (options_.for_real()) {
         observer_.prober().beat(heartbeat());
@@ -210,6 +217,7 @@ void Agent::publish(const failover::Turn& turn) {
     tell_outage(turn.view);
     look_for_members(turn.view);
     start_planned_operation(turn.view);
+    start_backup_worker(turn.view);
 }
 
 // The lease is back within a few probes. Until then the health checks keep the snapshot from before the reload, which
@@ -228,6 +236,14 @@ void Agent::start_planned_operation(const View& view) {
 
     const bool is_due = view.taken_at >= local->planned->not_before.value_or(WallTime{});
     if (is_due && !has_session(*local, std::string{postgres::worker_session})) around_.workers->start_operation();
+}
+
+// It also runs on a standby, which may have joined since `pgcm backup setup`.
+void Agent::start_backup_worker(const View& view) {
+    const auto* local = view.local_node();
+    if (around_.workers == nullptr || local->reach != Reach::accepting || !local->archives || at_work_) return;
+    if (host_checks_->is_backup_worker_due(local->role == Role::primary, view.taken_at))
+        around_.workers->start_backup();
 }
 
 // Asked again after a while, where it brought nothing.
@@ -420,6 +436,7 @@ void Agent::stop() {
     hba_updater_.stop();
     poolers_.stop();
     if (node_checker_) node_checker_->stop();
+    if (archive_tracker_) archive_tracker_->stop();
     commit_poll_.cancel();
     observer_.prober().stop();
     abandon_.emit(asio::cancellation_type::terminal);

@@ -3,6 +3,7 @@
 #include <random>
 
 #include "agent/alert_filter.hpp"
+#include "agent/archive_tracker.hpp"
 #include "agent/hba_updater.hpp"
 #include "agent/host_checks.hpp"
 #include "agent/lease_executor.hpp"
@@ -71,6 +72,7 @@ class Agent {
     bool awaits_lease_after_reload(const View& view) const;
     asio::awaitable<void> complete_timer_run();
     void start_planned_operation(const View& view);
+    void start_backup_worker(const View& view);
     void look_for_members(const View& view);
     asio::awaitable<void> read_members(NodeName from);
     void keep_members(const config::Members& members);
@@ -134,10 +136,11 @@ class Agent {
     std::string told_;                                      // change_key() of the last turn that was told
     std::map<std::string, std::optional<Alert>> standing_;  // alerts, and reasons without one, of that turn
     AlertFilter alert_filter_;
-    std::optional<HostChecks> host_checks_;      // empty where nothing is acted on
-    std::optional<SlotKeeper> slot_keeper_;      // empty unless it acts, and stays for longer than one turn
-    std::optional<NodeChecker> node_checker_;    // likewise
-    std::optional<VirtualIpKeeper> virtual_ip_;  // empty without network.virtual_ip, or unless it routes clients
+    std::optional<HostChecks> host_checks_;          // empty where nothing is acted on
+    std::optional<SlotKeeper> slot_keeper_;          // empty unless it acts, and stays for longer than one turn
+    std::optional<NodeChecker> node_checker_;        // likewise
+    std::optional<ArchiveTracker> archive_tracker_;  // likewise
+    std::optional<VirtualIpKeeper> virtual_ip_;      // empty without network.virtual_ip, or unless it routes clients
     OutageMeter outage_;
     BootTime promoted_at_{};  // when the last promotion of the local server ended
     const std::shared_ptr<const Policy> shared_policy_ = std::make_shared<const Policy>(config_.policy);  // for HTTP

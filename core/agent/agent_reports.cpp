@@ -127,6 +127,7 @@ Alerts Agent::own_alerts() const {
         alerts.push_back({code, severity, config_.local, std::move(facts)});
     };
     if (node_checker_) std::ranges::copy(node_checker_->alerts(), std::back_inserter(alerts));
+    if (const auto gap = archive_tracker_ ? archive_tracker_->alert() : std::nullopt) alerts.push_back(*gap);
     auto rejection = host_checks_ ? host_checks_->configuration_error() : "";
     if (rejection.empty() && around_.reload_error != nullptr) rejection = *around_.reload_error;
     if (!rejection.empty()) add(AlertCode::configuration_rejected, Severity::warning, {{"message", rejection}});

@@ -20,17 +20,19 @@ bool runs_deleted_binary(const std::string& data_dir) {
 }
 
 // The old copy is the way back, and nobody is paged for keeping it a day.
-std::optional<Severity> unfinished_upgrade(const std::string& state_dir) {
+std::optional<Severity> severity_of_kept_copy(const std::string& marker) {
     std::error_code missing;
-    const auto changed = std::filesystem::last_write_time(state_dir + "/upgrade.json", missing);
+    const auto changed = std::filesystem::last_write_time(marker, missing);
     if (missing) return std::nullopt;
     return std::filesystem::file_time_type::clock::now() - changed > 24h ? Severity::warning : Severity::notice;
 }
 
 Alerts check_host(const std::optional<NodeName>& node, const std::string& data_dir, const std::string& state_dir) {
     Alerts alerts;
-    if (const auto severity = unfinished_upgrade(state_dir))
+    if (const auto severity = severity_of_kept_copy(state_dir + "/upgrade.json"))
         alerts.push_back({AlertCode::upgrade_unfinished, *severity, node, {}});
+    if (const auto severity = severity_of_kept_copy(node::restore_kept_marker(state_dir)))
+        alerts.push_back({AlertCode::restore_unfinished, *severity, node, {}});
     if (runs_deleted_binary(data_dir)) alerts.push_back({AlertCode::binary_replaced, Severity::warning, node, {}});
 
     // Each line is "unarchived PATH" or "diverged PATH".
@@ -53,15 +55,33 @@ HostChecks::CheckedFile HostChecks::check_file(const std::string& path, const Ch
     return {*text, loaded ? "" : loaded.error().what};
 }
 
+bool HostChecks::is_backup_worker_due(bool is_primary, WallTime now) const {
+    const auto& status = backup_.status;
+    if (!status) return backup_.are_read;
+    // The clock may have been set back.
+    const bool is_time = now >= status->next_run || status->next_run > now + 1h;
+    return is_time || backup_.has_request || status->was_primary != is_primary;
+}
+
 void HostChecks::refresh(BootTime now) {
     if (running_ || now < due_) return;
     due_ = now + host_check_period;
     running_ =
         thread_.submit([this, node = config_.local, data_dir = config_.server.data_dir, state_dir = config_.state_dir,
                         path = config_.path, before = file_, post = poster_.post()] {
-            post([this, alerts = check_host(node, data_dir, state_dir), file = check_file(path, before)] {
+            const BackupFiles backup{true, exists(node::backup_request_path(state_dir)).value_or(false),
+                                     node::load_backup_status(state_dir)};
+            auto alerts = check_host(node, data_dir, state_dir);
+            if (const auto& status = backup.status; status && !(status->error + status->backup_error).empty())
+                alerts.push_back({AlertCode::backup_failed,
+                                  Severity::warning,
+                                  node,
+                                  {{"message", status->error.empty() ? status->backup_error : status->error}}});
+
+            post([this, alerts, backup, file = check_file(path, before)] {
                 alerts_ = alerts;
                 file_ = file;
+                backup_ = backup;
                 running_ = false;
             });
         });

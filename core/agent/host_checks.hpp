@@ -2,6 +2,7 @@
 // Periodic checks of the local host for problems that no query shows.
 #include "config/config.hpp"
 #include "model/alert.hpp"
+#include "node/backup_status.hpp"
 #include "node/disk_writer.hpp"
 
 namespace pgcm::agent {
@@ -17,9 +18,17 @@ class HostChecks {
     // Why the configuration file is invalid; empty: it is valid.
     const std::string& configuration_error() const { return file_.error; }
 
+    // Empty unless the backup worker has last run on a primary.
+    std::optional<BackupWindow> backup_window() const { return backup_.status ? backup_.status->window : std::nullopt; }
+    bool is_backup_worker_due(bool is_primary, WallTime now) const;
+
   private:
     struct CheckedFile {
         std::string text, error;
+    };
+    struct BackupFiles {
+        bool are_read = false, has_request = false;
+        std::optional<node::BackupStatus> status{};
     };
     static CheckedFile check_file(const std::string& path, const CheckedFile& before);
 
@@ -30,6 +39,7 @@ class HostChecks {
     bool running_ = false;
     Alerts alerts_;
     CheckedFile file_;
+    BackupFiles backup_;
 };
 
 }  // namespace pgcm::agent

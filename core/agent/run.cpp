@@ -117,7 +117,8 @@ class Runner {
     Result<void> claim_node() {
         if (auto ready = node::prepare_state_dir(config_.state_dir); !ready) return ready;
         const auto path = config_.state_dir + "/watch.lock";
-        if (workers_.is_agent_held() && options_.once) return fail(ErrorCode::busy, "an upgrade is in progress");
+        if (workers_.is_agent_held() && options_.once)
+            return fail(ErrorCode::busy, "an upgrade or a restore is in progress");
         auto lock = workers_.is_agent_held() ? FileLock::open(path)
                                              : FileLock::take(path, options_.once ? "watch --once" : "watch");
         if (!lock) return fail(lock.error());
@@ -276,7 +277,8 @@ class Runner {
     // poolers and the virtual IP address follow the only primary.
     Result<void> observe_during_upgrade(State& remembered) {
         if (!workers_.is_agent_held()) return {};
-        log_.say(node::Level::warning, "upgrade", "the agent only observes until the upgrade releases it: no failover");
+        log_.say(node::Level::warning, "upgrade",
+                 "the agent only observes until the operation releases it: no failover");
         if (auto held = begin_hold(); !held) return held;
 
         auto options = options_;

@@ -83,6 +83,8 @@ class Init {
         if (!server_.exists)
             steps.step("create", "create server " + server_.called(),
                        [&] { return with_detail(create_server(server_), server_.data_dir); });
+        if (const auto& source = request_.source)
+            steps.step("restore", "restore " + source->what, [&] { return source->restore(server_); });
         if (!server_.runs) steps.step("start", "start the server", [&] { return start_and_check_server(); });
         steps.step("settings", settings_plan(), [&] { return change_settings(); });
         steps.step("roles", "create the roles pgcm and replicator, and the database pgcm", [&] {
@@ -100,9 +102,29 @@ class Init {
             return keeps_configuration_ ? "kept the existing file" : steps.write_configuration(toml_);
         });
         steps.step("invite", fmt::format("allow hosts to join for {}", invited_for), [&] { return invite(); });
+        if (request_.source)
+            steps.step("archive", "archive to the same repository",
+                       [&] { return request_.source->continue_archive(server_, config_); });
         if (under_patroni_) return prepare_takeover(steps, server_, request_.instance);
         // An agent checks only at its start whether it has to maintain pg_hba.conf.
         steps.start_agent(keeps_configuration_ && !state_.knows_invitations);
+    }
+
+    Result<void> check_may_restore() const {
+        if (keeps_configuration_)
+            return fail(ErrorCode::refused,
+                        "--restore creates a new cluster, and this host has one: " + request_.config_file,
+                        "to restore that one, run `pgcm restore`; otherwise move the file away");
+        if (server_.bin_dir != request_.source->bin_dir)
+            return fail(ErrorCode::refused, "server " + server_.called() + " has another version than the backup",
+                        "remove it, or choose another directory with --pgdata DIR");
+        if (!exists(server_.data_dir + "/postmaster.opts").value_or(true)) return {};
+        return fail(ErrorCode::refused,
+                    "--restore would replace the server " + server_.called() + ", which has been in use",
+                    server_.is_debian_cluster()
+                        ? fmt::format("if the package has just created it: sudo pg_dropcluster --stop {} {}",
+                                      server_.version, server_.name)
+                        : "move its data directory away");
     }
 
     const config::Node& local_node() const { return *config_.find(*config_.local); }
@@ -177,8 +199,9 @@ class Init {
     }
 
     Result<void> locate_server() {
-        auto found = find_server(request_.data_dir.empty() ? config_.server.data_dir : request_.data_dir,
-                                 config_.server.bin_dir, others_.server_search());
+        auto found =
+            find_server(request_.data_dir.empty() ? config_.server.data_dir : request_.data_dir,
+                        request_.source ? request_.source->bin_dir : config_.server.bin_dir, others_.server_search());
         if (!found) return fail(found.error());
         server_ = std::move(*found);
         if (!request_.instance.empty()) server_.passfile = instance_passfile(server_, request_.instance);
@@ -190,7 +213,7 @@ class Init {
         if (request_.adopt && !server_.runs)
             return fail(ErrorCode::refused, "cannot adopt server " + server_.called() + ": it is not running",
                         "start it, or omit --adopt to create a new cluster");
-        return {};
+        return request_.source ? check_may_restore() : Result<void>{};
     }
 
     Result<void> choose_address() {
@@ -316,6 +339,12 @@ class Init {
             text = fmt::format("Cluster \"{}\" keeps its data and configuration, and gets a new invitation.",
                                config_.cluster);
         if (!server_.exists) text += "\nIt does not exist yet, and will be created.";
+        if (request_.source)
+            text += fmt::format(
+                "\nIt gets {}.\nYou guarantee that no host of the former cluster runs again: it would take writes, and "
+                "archive them to "
+                "the same repository.",
+                request_.source->what);
         if (http_port_)
             text += fmt::format("\nIts agents will use the ports {} (HTTP) and {} on every host.", *http_port_,
                                 *http_port_ + 1);

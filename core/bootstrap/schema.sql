@@ -1,4 +1,4 @@
--- What `pgcm join`, `pgcm hba` and `pgcm settings` need in the database pgcm. `pgcm init` runs this as a superuser, in
+-- What `pgcm join`, `hba`, `settings` and `backup` need in the database pgcm. `pgcm init` runs this as a superuser, in
 -- one transaction, and may run it again. The role pgcm_join has the invitation's code as the source of its password,
 -- and expires with the invitation.
 
@@ -35,7 +35,7 @@ DO $$ BEGIN
     END IF;
 END $$;
 
--- Agents apply the next two tables with a superuser's privileges, so only superusers may write them.
+-- Agents apply the next three tables with a superuser's privileges, so only superusers may write them.
 
 -- One row: the lines that `pgcm hba` maintains in pg_hba.conf.
 CREATE TABLE IF NOT EXISTS pgcm.hba (
@@ -51,6 +51,12 @@ CREATE TABLE IF NOT EXISTS pgcm.deferred_settings (
     version bigint NOT NULL,
     statement text NOT NULL,
     PRIMARY KEY (node, name)
+);
+
+-- At most one row: the settings of `pgcm backup setup`, encrypted with the admin key.
+CREATE TABLE IF NOT EXISTS pgcm.backup (
+    version bigint PRIMARY KEY,
+    sealed text NOT NULL
 );
 
 -- A counter would repeat a version whose commit was lost in a failover.
@@ -123,7 +129,7 @@ GRANT USAGE ON SCHEMA pgcm TO pgcm, pgcm_join;
 GRANT SELECT, DELETE ON pgcm.invitation TO pgcm;
 GRANT SELECT, DELETE ON pgcm.client_addresses TO pgcm;
 GRANT EXECUTE ON FUNCTION pgcm.invitation_is_valid(), pgcm.hba_text() TO pgcm;
-REVOKE ALL ON pgcm.hba, pgcm.deferred_settings FROM PUBLIC, pgcm;  -- in case of default privileges
+REVOKE ALL ON pgcm.hba, pgcm.deferred_settings, pgcm.backup FROM PUBLIC, pgcm;  -- in case of default privileges
 GRANT SELECT (version) ON pgcm.hba TO pgcm;
 GRANT SELECT (node, name, version) ON pgcm.deferred_settings TO pgcm;
 

@@ -1,10 +1,21 @@
 #pragma once
 // `pgcm init` and `pgcm join`: how a host becomes a member of a cluster.
 
+#include "bootstrap/host_server.hpp"
 #include "commands/commands.hpp"
 #include "output/guarantee.hpp"
 
 namespace pgcm::bootstrap {
+
+// Where a new cluster gets its data. Each function returns the detail of its step.
+struct DataSource {
+    std::string what;     // for the plan
+    std::string bin_dir;  // of the data's version
+    // Replaces the data of a server that has never run.
+    std::function<Result<std::string>(const HostServer&)> restore;
+    // Once the server runs and the host has its admin key.
+    std::function<Result<std::string>(const HostServer&, const config::Config&)> continue_archive;
+};
 
 struct SetUpRequest {
     std::string config_file;  // where the configuration is written
@@ -20,6 +31,7 @@ struct SetUpRequest {
     config::Etcd etcd{};                             // of a new cluster
     commands::Progress progress{};                   // may be empty
     commands::Agree agree{};                         // may be empty
+    std::optional<DataSource> source{};              // of init
 };
 
 struct SetUp {

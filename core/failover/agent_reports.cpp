@@ -19,7 +19,8 @@ constexpr std::array host_alerts{AlertCode::server_exited,       AlertCode::star
                                  AlertCode::state_unwritable,    AlertCode::guard_missing,
                                  AlertCode::disk_full,           AlertCode::binary_replaced,
                                  AlertCode::wal_unarchived,      AlertCode::wal_diverged,
-                                 AlertCode::virtual_ip_failed};
+                                 AlertCode::virtual_ip_failed,   AlertCode::archive_gap,
+                                 AlertCode::backup_failed,       AlertCode::restore_unfinished};
 
 constexpr std::string_view witnesses_key = "no_login";
 // A message that does not fit is lost as a whole, and with it the agent's promises. This covers the comment around it,

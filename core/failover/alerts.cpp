@@ -13,6 +13,7 @@
 #include "failover/rules.hpp"
 #include "failover/sync_names.hpp"
 #include "model/slot_copies.hpp"
+#include "model/slot_names.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -369,7 +370,7 @@ std::optional<Alert> assess_logical_slots(const View& view, const std::optional<
 }
 
 bool is_left_behind(const Slot& slot, const Observation& node, const View& view, const Policy& policy) {
-    if (slot.active || !slot.retained_bytes) return false;
+    if (slot.active || !slot.retained_bytes || slot.name == archive_slot) return false;
     const auto owns = [&](const NodePolicy& one) { return slot_name(policy.slot, one.name) == slot.name; };
     if (slot.physical) {
         // A copy that follows another node needs none here.

@@ -69,6 +69,9 @@ enum class AlertCode {
     upgrade_unfinished,
     virtual_ip_failed,
     out_of_sync,
+    archive_gap,
+    backup_failed,
+    restore_unfinished,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

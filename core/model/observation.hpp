@@ -181,6 +181,8 @@ struct Observation {
     std::optional<TimerRun> timer_run;              // only without a lease, and while no agent is connected
     int status_capacity = default_status_capacity;  // track_activity_query_size
     milliseconds round_trip{0};                     // from this host
+    bool archives = false;                          // archive_mode is "on", so it archives only as a primary
+    std::optional<Lsn> unarchived;                  // of such a primary: where its oldest unarchived segment begins
 
     bool operator==(const Observation&) const = default;
 };

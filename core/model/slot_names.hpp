@@ -8,6 +8,9 @@
 
 namespace pgcm {
 
+// The primary's agent keeps it at the oldest WAL that is not archived, and the standbys copy it like any other slot.
+inline constexpr std::string_view archive_slot = "archive_by_pgcm";
+
 inline std::string slot_pattern(std::string_view naming) {
     return std::string{naming.substr(0, naming.find('\n'))};
 }

@@ -325,7 +325,7 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
         if (seen.role == Role::standby) co_await find_timeline(seen, give_up_at);
         if (seen.role == Role::primary) co_await find_history(seen, give_up_at);
         co_await find_hba_rules(seen, give_up_at);
-        co_await find_archive_stall(seen, give_up_at);
+        co_await check_archiver(seen, give_up_at);
         co_await find_timer_run(seen, give_up_at);
         if (with_inventory && session_.connected())
             co_await take_inventory(session_, clock_.now() + std::max(timeout_, inventory_patience));

@@ -92,7 +92,7 @@ class NodeProbe {
     asio::awaitable<void> find_history(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> read_history(postgres::Session& session, Timeline timeline, BootTime give_up_at);
     asio::awaitable<void> find_hba_rules(Observation& seen, BootTime give_up_at);
-    asio::awaitable<void> find_archive_stall(Observation& seen, BootTime give_up_at);
+    asio::awaitable<void> check_archiver(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> find_timer_run(Observation& seen, BootTime give_up_at);
     // Its answer's second column, as IDENTIFY_SYSTEM and TIMELINE_HISTORY have it; may be empty.
     asio::awaitable<postgres::Answer<std::string>> replication_command(postgres::Session& session, std::string command,
@@ -156,6 +156,7 @@ class NodeProbe {
     std::optional<std::vector<HbaDigest>> hba_rules_;
     BootTime archive_due_at_{};
     std::optional<milliseconds> archive_stall_;
+    std::optional<Lsn> unarchived_;
     struct KnownTimeline {
         std::optional<Lsn> received, replayed;
         Timeline timeline;

@@ -5,11 +5,12 @@
 
 namespace pgcm::node {
 
-asio::awaitable<Result<std::string>> call_in_child(std::string run_as, std::function<Result<std::string>()> function) {
+asio::awaitable<Result<std::string>> call_in_child(std::string run_as, std::function<Result<std::string>()> function,
+                                                   milliseconds timeout) {
     Invocation child;
     child.argv.emplace_back("pgcm-hba");
     child.run_as = std::move(run_as);
-    child.timeout = 30s;
+    child.timeout = timeout;
     child.function = [function = std::move(function)] { return pack_result(function()); };
 
     const auto outcome = co_await pgcm::run(child);

@@ -6,12 +6,14 @@
 #include <vector>
 
 #include "model/error.hpp"
+#include "model/time.hpp"
 
 namespace pgcm::node {
 
 // The result must be shorter than 64 KiB. `run_as` is a user's name, or empty.
 boost::asio::awaitable<Result<std::string>> call_in_child(std::string run_as,
-                                                          std::function<Result<std::string>()> function);
+                                                          std::function<Result<std::string>()> function,
+                                                          milliseconds timeout = 30s);
 
 // Encodings for another process. A field has no NUL character.
 using Fields = std::vector<std::string>;

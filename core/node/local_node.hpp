@@ -40,6 +40,10 @@ class ActionExecutor {
 // Tells one promotion from another: a random UUID.
 std::string promotion_id();
 
+inline server::ServerFiles server_files(const config::Config& config) {
+    return {config.server.data_dir, config.server.bin_dir, config.server.config_file, config.state_dir + "/server"};
+}
+
 class LocalNode {
   public:
     using Progress = std::function<void(const Step&)>;

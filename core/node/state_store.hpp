@@ -39,6 +39,12 @@ Result<void> forget_lease_file(const std::string& directory);
 // A reader finds either the old or the new text. Blocks.
 Result<void> store_lease_file(const std::string& directory, const std::string& document);
 
+// --- archive.json: see agent/archive_position.hpp
+
+inline std::string archive_position_path(const std::string& state_dir) {
+    return state_dir + "/archive.json";
+}
+
 // --- resumed.json: a pause can be ended on one host while there is no primary to write that to
 
 // Which pause was ended here, by its `since`; empty: none. Blocks.

@@ -7,7 +7,7 @@
 namespace pgcm::node {
 namespace {
 
-constexpr milliseconds marker_poll_interval = 50ms, worker_restart_interval = 1s;
+constexpr milliseconds marker_poll_interval = 50ms;
 // pg_upgrade --check connects to every database.
 constexpr milliseconds upgrade_order_timeout = std::chrono::hours{1};
 
@@ -29,24 +29,28 @@ Invocation WorkerLauncher::invocation_of(std::string_view command) const {
     return invocation;
 }
 
-void WorkerLauncher::start(std::string_view command) {
-    if (worker_ && !worker_->ended()) return;
-    worker_.reset();  // it reports its end only once
-    if (clock_.now() < started_at_ + worker_restart_interval) return;
-    started_at_ = clock_.now();
+void WorkerLauncher::start(Worker& worker, std::string_view command) {
+    if (worker.process && !worker.process->ended()) return;
+    worker.process.reset();  // it reports its end only once
+    if (clock_.now() < worker.started_at + worker.restart_interval) return;
+    worker.started_at = clock_.now();
 
     auto invocation = invocation_of(command);
     invocation.detached_children = true;
     invocation.log_file = config_.state_dir + "/worker.log";
     auto launched = launch(invocation);
     if (launched)
-        worker_.emplace(std::move(*launched));
+        worker.process.emplace(std::move(*launched));
     else
         log_.say(Level::error, "operation", "could not start the worker: " + launched.error().what);
 }
 
 void WorkerLauncher::start_operation() {
-    if (!seen_.running) start(operation_worker_command);
+    if (!seen_.running) start(worker_, operation_worker_command);
+}
+
+void WorkerLauncher::start_backup() {
+    if (!seen_.running) start(backup_worker_, backup_worker_command);
 }
 
 asio::awaitable<Result<std::string>> WorkerLauncher::run_upgrade_order(std::string order) {
@@ -88,7 +92,7 @@ void WorkerLauncher::poll() {
         if (reading_.wait_for(0s) != std::future_status::ready) return poll_later();
 
         seen_ = reading_.get();
-        if (seen_.running) start(upgrade_worker_command);
+        if (seen_.running) start(worker_, upgrade_worker_command);
         if (seen_.holds_agent != was_held_ && changed_) std::exchange(changed_, {})();
         if (!seen_.running && !seen_.holds_agent) return;
     }

@@ -13,9 +13,10 @@ namespace pgcm::node {
 // Commands of the program that are not for users. Each takes the path of the configuration file.
 inline constexpr std::string_view operation_worker_command = "internal-operation",
                                   upgrade_worker_command = "internal-upgrade",
-                                  upgrade_order_command = "internal-upgrade-order";
+                                  upgrade_order_command = "internal-upgrade-order",
+                                  backup_worker_command = "internal-backup";
 
-// While this file exists, the upgrade worker has work left, also across a reboot.
+// While this file exists, the worker of an upgrade or a restore has work left, also across a reboot.
 inline std::string upgrade_marker(const std::string& state_dir) {
     return state_dir + "/upgrade.running";
 }
@@ -28,7 +29,8 @@ class WorkerLauncher {
 
     // Does nothing while a worker runs.
     void start_operation();
-    // Has a child process execute an order of `pgcm upgrade`, and returns its answer.
+    void start_backup();
+    // Has a child process execute an order of `pgcm upgrade`, `backup` or `restore`, and returns its answer.
     boost::asio::awaitable<Result<std::string>> run_upgrade_order(std::string order);
 
     void check_markers();  // blocks
@@ -42,9 +44,14 @@ class WorkerLauncher {
     struct Seen {
         bool running = false, holds_agent = false;
     };
+    struct Worker {
+        milliseconds restart_interval;
+        std::optional<Launched> process{};
+        BootTime started_at{};
+    };
     static Seen read_markers(const std::string& state_dir);
     Invocation invocation_of(std::string_view command) const;
-    void start(std::string_view command);
+    void start(Worker& worker, std::string_view command);
     void poll_later();
     void poll();
 
@@ -52,8 +59,8 @@ class WorkerLauncher {
     DiskWriter& disk_;
     const Clock& clock_;
     Log& log_;
-    std::optional<Launched> worker_;
-    BootTime started_at_{};
+    Worker worker_{1s};
+    Worker backup_worker_{4s};  // the agent learns of its result only with the next check of the host
     Seen seen_;
     std::future<Seen> reading_;
     std::optional<boost::asio::steady_timer> timer_;

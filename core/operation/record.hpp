@@ -6,7 +6,7 @@
 
 namespace pgcm::operation {
 
-// The names appear in reports. Those from `prepare` on belong to `pgcm upgrade`.
+// The names appear in reports. Those from `prepare` on belong to `pgcm upgrade` and `pgcm restore`.
 enum class PlannedStepKind {
     restart,
     switchover,
@@ -21,6 +21,9 @@ enum class PlannedStepKind {
     release,
     analyze,
     remove_copy,
+    restore,
+    promote,
+    swap,
 };
 
 struct PlannedStep {
@@ -39,7 +42,16 @@ struct PlannedStep {
     void end(const Result<std::string>& outcome, WallTime now);
 };
 
-enum class OperationKind { switchover, rolling_restart, maintenance, upgrade, rollback, finish_upgrade };
+enum class OperationKind {
+    switchover,
+    rolling_restart,
+    maintenance,
+    upgrade,
+    rollback,
+    finish_upgrade,
+    restore,
+    undo_restore
+};
 enum class OperationState { active, done, failed, cancelled };
 
 struct PlannedOperation {
@@ -53,7 +65,9 @@ struct PlannedOperation {
     std::optional<Error> error{};  // of a failed operation
 
     bool is_active() const { return state == OperationState::active; }
-    bool is_of_upgrade() const { return kind >= OperationKind::upgrade; }
+    // A worker with a record on the primary's disk runs it, because the servers are down for part of the time.
+    bool has_coordinator() const { return kind >= OperationKind::upgrade; }
+    bool is_of_upgrade() const { return has_coordinator() && kind < OperationKind::restore; }
     bool has_begun() const { return !steps.empty() && steps.front().state != StepState::planned; }
     // The step that runs or comes next; null after the last.
     PlannedStep* current_step();

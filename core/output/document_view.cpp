@@ -154,6 +154,8 @@ static void fields(JsonFields& f, Observation& node) {
     f.rare("timer_run", node.timer_run);
     f.rare("status_capacity", node.status_capacity, default_status_capacity);
     f.rare("round_trip_ms", node.round_trip);
+    f.rare("archives", node.archives);
+    f.rare("unarchived_lsn", node.unarchived);
 }
 
 void fields(JsonFields& f, LocalHost& host) {

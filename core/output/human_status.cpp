@@ -1,3 +1,4 @@
+#include "output/backup_window.hpp"
 #include "output/human.hpp"
 #include "output/summary.hpp"
 #include "output/units.hpp"
@@ -103,6 +104,12 @@ std::string votes_table(const View& view, const Policy& policy, const Style& sty
            labelled("lease", votes.holder ? Paint::good : Paint::warn, words(votes), {style.color, 0});
 }
 
+std::string backup_line(const View& view, const Style& style) {
+    const auto window = backup_window_of(view);
+    if (!window) return "";
+    return "\n" + labelled("backup", window->from ? Paint::good : Paint::warn, words(*window, view.taken_at), style);
+}
+
 std::string alert_lines(Alerts alerts, bool login_failed, const Style& style) {
     // Nothing is known of roles and votes then.
     if (login_failed)
@@ -123,7 +130,8 @@ std::string status_table(const View& view, const Alerts& alerts, Verdict verdict
     const auto operation =
         view.operation ? "\n" + labelled("operation", Paint::warn, words(*view.operation, view.taken_at), style) : "";
     return head_line(view, verdict, style) + "\n" + nodes_table(view, style) + votes_table(view, policy, style) +
-           operation + inventory_tables(view, style) + alert_lines(alerts, is_shut_out(view, verdict), style);
+           operation + backup_line(view, style) + inventory_tables(view, style) +
+           alert_lines(alerts, is_shut_out(view, verdict), style);
 }
 
 std::string settings_table(const std::vector<NodeName>& nodes, const std::vector<SettingRow>& rows,

@@ -1,6 +1,7 @@
 #include "output/json.hpp"
 
 #include "model/assert.hpp"
+#include "output/backup_window.hpp"
 #include "output/json_fields.hpp"
 #include "output/read_journal.hpp"
 #include "output/summary.hpp"
@@ -125,6 +126,7 @@ std::string status_json(const View& view, const Alerts& alerts, Verdict verdict,
              {"primary", serving.size() == 1 ? Json(serving.front()->node.str()) : Json(nullptr)},
              {"alerts", JsonFields::told(alerts)},
              {"majority", majority_json(view)}};
+    if (const auto window = backup_window_of(view)) out["backup"] = window_json(*window, view.taken_at);
     for (auto& [key, value] : facts.items())
         if (!out.contains(key)) out[key] = std::move(value);
     return print(out, layout);

@@ -4,6 +4,7 @@
 
 #include <initializer_list>
 
+#include "model/backup_window.hpp"
 #include "output/fleet.hpp"
 #include "output/summary.hpp"
 
@@ -169,6 +170,21 @@ void put_lease(Writer& out, const View& view, const Figures& figures) {
     }
 }
 
+void put_backup(Writer& out, const View& view) {
+    const auto window = backup_window_of(view);
+    if (!window) return;
+
+    const auto timestamp = [](const std::optional<WallTime>& at) {
+        return std::chrono::floor<std::chrono::seconds>(at.value_or(WallTime{}).time_since_epoch()).count();
+    };
+    out.gauge("pgcm_backup_last_timestamp_seconds", "When the last backup ended; 0 without one.",
+              timestamp(window->last_backup));
+    out.gauge("pgcm_backup_window_start_timestamp_seconds", "Earliest time that can be restored; 0 if there is none.",
+              timestamp(window->from));
+    out.gauge("pgcm_backup_window_end_timestamp_seconds", "Latest time that can be restored; 0 if there is none.",
+              timestamp(window->until));
+}
+
 void put_guarantee(Writer& out, const Guarantee& guarantee) {
     out.gauge("pgcm_tolerated_failures", "Voters that may fail now without stopping writes.",
               guarantee.tolerated_failures);
@@ -211,6 +227,7 @@ std::string metrics(const View& view, const Alerts& alerts, Verdict verdict, con
         put_cluster(out, view, alerts, verdict);
         put_nodes(out, view);
         put_lease(out, view, figures);
+        put_backup(out, view);
         if (guarantee) put_guarantee(out, *guarantee);
     }
     put_agent(out, figures);
@@ -228,6 +245,7 @@ std::string fleet_metrics(const Fleet& fleet) {
         if (!row.probed) continue;
         put_cluster(out, row.probed->view, row.probed->alerts, row.probed->verdict);
         put_nodes(out, row.probed->view);
+        put_backup(out, row.probed->view);
     }
     return out.take();
 }

@@ -417,6 +417,13 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "{node|the standby} is out of sync and is not promoted automatically: a forced promotion would lose the commits "
      "that {primary|the primary} has acknowledged alone[ since {since}][, after {lsn}][ ({lag_bytes} of WAL)]; start "
      "both nodes and their agents, and it catches up"},
+    {AlertCode::archive_gap,
+     "{node|a node} found that a former primary left WAL unarchived[: {message}]; repair the archive, or take a base "
+     "backup"},
+    {AlertCode::backup_failed,
+     "backups do not work on {node|a node}[: {message}]; correct that, and run `pgcm backup now`"},
+    {AlertCode::restore_unfinished,
+     "{node|a node} keeps the data from before a restore; run `pgcm restore --finish` when no undo is needed"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({

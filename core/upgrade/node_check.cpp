@@ -171,6 +171,10 @@ SELECT name, setting FROM pg_settings WHERE setting NOT IN ('', '(disabled)') AN
         // The new version begins at timeline 1 again, so its files would mix with the old version's.
         std::vector<std::string> missing, unchanged;
         for (const auto& row : commands->rows) {
+            // The repository of `pgcm backup` keeps the versions apart, and the agent tells it of the new one.
+            if (row.at(1).value_or("").find(config_.state_dir + "/backup/pgbackrest.conf") != std::string::npos)
+                continue;
+
             const auto name = row.at(0).value_or("");
             const auto given = std::ranges::find(target_.settings, name, &server::Parameters::value_type::first);
             if (given == target_.settings.end())

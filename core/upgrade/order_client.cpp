@@ -28,8 +28,12 @@ Result<void> OrderClient::open(const std::vector<NodeName>& nodes) {
 
 Result<nlohmann::json> OrderClient::send(const NodeName& node, Order order, nlohmann::json arguments) {
     arguments["order"] = name_of(order);
+    return send(node, arguments);
+}
+
+Result<nlohmann::json> OrderClient::send(const NodeName& node, const nlohmann::json& order) {
     auto& client = client_of(node);
-    const auto text = arguments.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+    const auto text = order.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
     const auto answer = cluster_.run(client.authenticate()).and_then([&] {
         return cluster_.run(client.call({"upgrade", text}));
     });

@@ -18,6 +18,8 @@ class OrderClient {
     void close(const NodeName& node) { clients_.erase(node); }
     // The error names the node.
     Result<nlohmann::json> send(const NodeName& node, Order order, nlohmann::json arguments = nlohmann::json::object());
+    // One of another module, which names it in `order` itself.
+    Result<nlohmann::json> send(const NodeName& node, const nlohmann::json& order);
 
   private:
     commands::AdminClient& client_of(const NodeName& node);

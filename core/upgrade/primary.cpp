@@ -4,10 +4,8 @@
 #include <fmt/ranges.h>
 
 #include "bootstrap/sql.hpp"
-#include "failover/membership/members.hpp"
-#include "model/sync_set.hpp"
 #include "node/local_node.hpp"
-#include "node/state_store.hpp"
+#include "operation/held_primary.hpp"
 #include "postgres/protocol.hpp"
 #include "postgres/role_settings.hpp"
 #include "upgrade/survey.hpp"
@@ -175,10 +173,7 @@ Result<void> HeldPrimary::keep_serving() {
 }
 
 bool HeldPrimary::can_commit() const {
-    if (!accepts_as(Role::primary, local())) return false;
-    const auto names = read_sync_names(local().synchronous_standby_names.value_or(""));
-    const auto confirms = [](const Replica& one) { return one.sync_state == "sync" || one.sync_state == "quorum"; };
-    return !names || std::ranges::count_if(local().replicas.value_or(std::vector<Replica>{}), confirms) >= names->count;
+    return operation::can_commit(local());
 }
 
 Result<void> HeldPrimary::write_first_lease() {
@@ -186,14 +181,7 @@ Result<void> HeldPrimary::write_first_lease() {
     if (config.policy.quorum != Quorum::majority) return {};
     if (!cluster_.wait_until(2s, [this](const View&) { return unheld_nodes().empty(); })) return {};
 
-    const auto postmaster = server::read_postmaster_file(config.server.data_dir);
-    if (!postmaster || !*postmaster) return {};
-    auto view = cluster_.view();
-    view.host.emplace().postmaster_pid = (*postmaster)->pid;
-    auto lease = failover::initial_lease(view, State{}, config.policy);
-    if (!lease) return {};
-    lease->term = std::max(lease->term, host_.record().term + 1);
-    return node::store_lease_file(config.state_dir, node::lease_document({*lease}, boot_id()));
+    return operation::write_first_lease(config, cluster_.view(), host_.record().term);
 }
 
 }  // namespace pgcm::upgrade

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "bootstrap/sql.hpp"
+#include "os/files.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -64,6 +65,8 @@ Result<bootstrap::HostServer> running_server(const Copy& copy) {
     server.version = std::to_string(copy.version);
     server.data_dir = copy.paths.data_dir;
     server.bin_dir = copy.paths.bin_dir;
+    // Under sudo, the default is still root's name after the command has changed to the agent's user.
+    if (auto owner = owner_name(server.data_dir); !owner.empty()) server.owner = std::move(owner);
     bootstrap::read_postmaster_pid(server);
     if (!server.runs) return fail("the server in " + server.data_dir + " is not running", "pgcm status");
     return bootstrap::find_superuser(server, {}).map([&] { return server; });

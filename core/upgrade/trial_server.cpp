@@ -25,6 +25,19 @@ std::string start_failure(const Outcome& outcome) {
 
 }  // namespace
 
+Invocation trial_invocation(const Copy& copy, const bootstrap::HostServer& server) {
+    auto invocation = server_program(
+        copy, "postgres",
+        {"-D", copy.paths.data_dir, "--data_directory=" + copy.paths.data_dir,
+         "--listen_addresses=", "--unix_socket_directories=" + server.socket_dir, "--port=" + server.port,
+         "--external_pid_file=", "--archive_mode=off", "--fsync=off", "--logging_collector=off",
+         "--log_destination=stderr", "--log_line_prefix=", "--log_min_messages=warning", "--lc_messages=C"});
+    if (!copy.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + copy.paths.config_file);
+    std::ranges::copy(small_server_options(), std::back_inserter(invocation.argv));
+    invocation.timeout = no_deadline;
+    return invocation;
+}
+
 TrialServer::TrialServer(Copy copy, const std::string& socket_dir, const std::string& superuser)
     : copy_(std::move(copy)) {
     server_.version = std::to_string(copy_.version);
@@ -38,16 +51,8 @@ Result<void> TrialServer::start(const std::vector<std::string>& options) {
     constexpr milliseconds start_timeout = 60s;
     stop();
 
-    auto invocation = server_program(
-        copy_, "postgres",
-        {"-D", copy_.paths.data_dir, "--data_directory=" + copy_.paths.data_dir,
-         "--listen_addresses=", "--unix_socket_directories=" + server_.socket_dir, "--port=" + server_.port,
-         "--external_pid_file=", "--archive_mode=off", "--fsync=off", "--logging_collector=off",
-         "--log_destination=stderr", "--log_line_prefix=", "--log_min_messages=warning", "--lc_messages=C"});
-    if (!copy_.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + copy_.paths.config_file);
-    std::ranges::copy(small_server_options(), std::back_inserter(invocation.argv));
+    auto invocation = trial_invocation(copy_, server_);
     std::ranges::copy(options, std::back_inserter(invocation.argv));
-    invocation.timeout = no_deadline;
     ended_ = std::async(std::launch::async, [invocation] { return wait_for(invocation); });
 
     const SystemClock clock;

@@ -9,6 +9,9 @@
 
 namespace pgcm::upgrade {
 
+// The command line of such a server. Later options override these.
+Invocation trial_invocation(const Copy& copy, const bootstrap::HostServer& server);
+
 class TrialServer {
   public:
     // `socket_dir` is private to the server's user.

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "node/backup_status.hpp"
 #include "node/workers.hpp"
 #include "operation/store.hpp"
 #include "os/files.hpp"
@@ -19,6 +20,10 @@ class OrderHandler {
         : config_(config), order_(std::move(order)), record_(std::move(record)) {}
 
     Result<json> execute() {
+        // Its copies are beside the present data directory, which an upgrade leaves.
+        if (!record_ && exists(node::restore_kept_marker(config_.state_dir)).value_or(false))
+            return fail(ErrorCode::refused, "the last restore is not finished", "pgcm restore --finish");
+
         switch (from_name<Order>(order_.at("order").get<std::string>()).value()) {
             case Order::survey:
                 return present_copy(config_)
@@ -92,7 +97,7 @@ class OrderHandler {
         const auto coordinator = NodeName::make(order_.at("coordinator").get<std::string>()).value();
         if (is_worker_needed(config_.state_dir)) {
             if (record_ && record_->operation.id == operation.id) return {};
-            return fail(ErrorCode::busy, "an upgrade is in progress", "pgcm operation --wait");
+            return fail(ErrorCode::busy, "an upgrade or a restore is in progress", "pgcm operation --wait");
         }
 
         auto record = record_for(operation, coordinator);
@@ -141,7 +146,9 @@ Result<std::string> execute_order(const config::Config& config, const std::strin
 
 Result<void> work_on_upgrade(const config::Config& config) {
     const auto lock = FileLock::take(config.state_dir + "/upgrade.lock", "upgrade");
-    if (!lock || !is_worker_needed(config.state_dir)) return {};
+    // A restore uses the same marker, and may have begun since this worker was chosen.
+    if (!lock || !is_worker_needed(config.state_dir) || exists(config.state_dir + "/restore.json").value_or(true))
+        return {};
 
     auto record = load_record(config.state_dir);
     if (!record) return fail(record.error());

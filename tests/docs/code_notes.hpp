@@ -106,6 +106,9 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::certificate_expires, {"warning", "Within 14 days, and in the last fifth of its lifetime."}},
     {AlertCode::configuration_rejected, {"warning", "The agent keeps its last valid configuration until it stops."}},
     {AlertCode::upgrade_unfinished, {"warning or notice", "A warning after 24 hours."}},
+    {AlertCode::restore_unfinished, {"warning or notice", "A warning after 24 hours."}},
+    {AlertCode::archive_gap, {"warning", "Until the WAL is in the archive, or a later base backup has ended."}},
+    {AlertCode::backup_failed, {"warning", "The repository does not answer, or the last scheduled backup failed."}},
 };
 
 // Only where the message leaves something out.
@@ -138,7 +141,8 @@ inline const std::map<Rule, std::string_view> reason_notes{
     {Rule::lag_over_max, "By more than failover.max_lag."},
     {Rule::local_process_runs, "A smart shutdown is ended after timing.failover_after, and the server is restarted."},
     {Rule::data_directory_missing,
-     "If it was the primary, a standby takes over. A complete clone beside it, left by a killed pgcm, is used."},
+     "If it was the primary, a standby takes over. A complete clone beside it, left by a killed pgcm, is used. "
+     "Otherwise mount its disk, or run pgcm rebuild."},
     {Rule::broken_by_rewind, "It is re-cloned."},
     {Rule::conflict_wait, "After timing.conflict_after."},
     {Rule::streams_by_other_name, "PostgreSQL 12 is restarted for that."},

@@ -14,7 +14,8 @@ NEED_A_PRIMARY = ("switchover --yes", "pause", "pause p2 --yes", "rebuild p2 --y
                   "restart --rolling --yes", "remove p2 --yes", "alter p2 priority=5", "config set sync.strict=true",
                   "settings work_mem=8MB --yes", "hba remove 1 --yes", "operation", "join", "maintenance p2 --yes")
 REQUIRED_ARGUMENTS = {"alter": "p2 priority=5", "remove": "p2", "rebuild": "p2", "restart": "p2", "config": "show",
-                      "witness": "remove w", "pooler": "list", "upgrade": "--finish", "maintenance": "p2"}
+                      "witness": "remove w", "pooler": "list", "upgrade": "--finish", "maintenance": "p2",
+                      "backup": "now", "restore": "--finish"}
 
 
 def documented(page):

@@ -8,7 +8,7 @@ import unittest
 import told
 
 MANUALS = {f"share/man/man{path.suffix[1:]}/{path.name}" for path in (told.ROOT / "man").iterdir()}
-EXAMPLES = {f"share/doc/pgcm/examples/{path.name}" for kind in ("*.toml", "*.sql", "*.yaml")
+EXAMPLES = {f"share/doc/pgcm/examples/{path.name}" for kind in ("*.toml", "*.sql", "*.yaml", "*-program")
             for path in (told.ROOT / "examples").glob(kind)}
 EXAMPLES |= {f"share/doc/pgcm/examples/{folder}/{path.name}" for folder in ("hooks", "checks", "compose", "pictures")
              for path in (told.ROOT / "examples" / folder).iterdir()}

@@ -11,7 +11,8 @@ COMMANDS = ["", "probe", "status", "elect", "promote", "demote", "follow", "swit
             "config check", "config show", "config set", "config unset", "config import", "config init", "history",
             "init", "witness", "witness add", "witness remove", "recover", "hba", "hba list", "hba add", "hba remove",
             "restart", "settings", "config haproxy", "config pgbouncer", "dsn",
-            "pooler", "pooler list", "pooler add", "pooler remove", "operation", "upgrade", "maintenance"]
+            "pooler", "pooler list", "pooler add", "pooler remove", "operation", "upgrade", "maintenance",
+            "backup", "backup setup", "backup now", "backup list", "backup drill", "backup off", "restore"]
 # name: (arguments, exit status); what they print goes to standard error.
 ERRORS = {
     "no-command": ([], 2),

@@ -16,6 +16,10 @@ target_link_libraries(sim_upgrade PRIVATE pgcm_upgrade)
 target_include_directories(sim_upgrade PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 pgcm_test(sim_upgrade GROUP default QUICK TIMEOUT 600 COMMAND sim_upgrade)
 
+pgcm_gtest_program(sim_restore restore/restore_test.cpp)
+target_link_libraries(sim_restore PRIVATE pgcm_backup)
+pgcm_test(sim_restore GROUP default QUICK TIMEOUT 600 COMMAND sim_restore)
+
 function(pgcm_sim_test name group)
     pgcm_test(sim_${name} GROUP ${group} TIMEOUT 900 COMMAND ${ARGN} --jobs 2 PROPERTIES PROCESSORS 2)
 endfunction()

@@ -112,8 +112,15 @@ Result<operation::PlannedOperation> cancel_operation(operation::BlockingCluster&
                         "pgcm operation");
         if (operation->is_of_upgrade())
             return fail(ErrorCode::refused, operation->title + " cannot be cancelled", "pgcm upgrade --rollback");
+        const auto* step = operation->current_step();
+        const auto holds =
+            std::ranges::find(operation->steps, operation::PlannedStepKind::hold, &operation::PlannedStep::kind);
+        if (operation->has_coordinator() && step != nullptr && holds != operation->steps.end() && step >= &*holds)
+            return fail(ErrorCode::refused, operation->title + " is about to end, and cannot be cancelled",
+                        "pgcm restore --undo");
         operation->is_cancelled = true;
-        if (!operation->has_begun()) operation->state = operation::OperationState::cancelled;
+        if (!operation->has_begun() && !operation->has_coordinator())
+            operation->state = operation::OperationState::cancelled;
         return {};
     };
     cluster.probe();

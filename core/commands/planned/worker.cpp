@@ -70,7 +70,7 @@ class OperationWorker {
     Result<void> begin_step(operation::StoredOperation& operation) {
         const auto now = cluster_.clock().wall();
         if (!operation || !operation->is_active() || now < operation->not_before.value_or(now)) return {};
-        if (operation->is_of_upgrade()) return end_abandoned_upgrade(*operation);
+        if (operation->has_coordinator()) return end_if_abandoned(*operation);
 
         auto* step = operation->current_step();
         if (step == nullptr) {
@@ -91,10 +91,10 @@ class OperationWorker {
         return {};
     }
 
-    // An upgrade has a worker of its own on the primary's host. Without it, another node has taken over.
-    Result<void> end_abandoned_upgrade(operation::PlannedOperation& operation) const {
+    // Without the coordinator on the primary's host, another node has taken over.
+    Result<void> end_if_abandoned(operation::PlannedOperation& operation) const {
         if (exists(node::upgrade_marker(config().state_dir)).value_or(true))
-            return fail(ErrorCode::busy, "an upgrade is in progress");
+            return fail(ErrorCode::busy, operation.title + " is in progress");
         operation.fail_with({ErrorCode::failed, operation.title + " was abandoned", "pgcm status; pgcm history"});
         return {};
     }

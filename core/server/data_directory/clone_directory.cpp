@@ -218,6 +218,46 @@ Result<int> discard_old(const ServerFiles& place, bool keep_first) {
     return static_cast<int>(found->size());
 }
 
+std::string side_copy_path(const ServerFiles& place, const std::string& name) {
+    return copy_path(real_place(place.data_dir), name);
+}
+
+Result<std::vector<std::string>> side_copy_names(const ServerFiles& place, const std::string& prefix) {
+    const auto pattern = side_copy_path(place, prefix);
+    return names_in(parent_of(pattern)).map([&](const std::vector<std::string>& entries) {
+        std::vector<std::string> names;
+        for (const auto& entry : entries)
+            if (entry.starts_with(base_name(pattern)))
+                names.push_back(prefix + entry.substr(base_name(pattern).size()));
+        return names;
+    });
+}
+
+Result<void> remove_side_copy(const ServerFiles& place, const std::string& name) {
+    return remove_copy(place, side_copy_path(place, name));
+}
+
+Result<void> swap_side_copies(const ServerFiles& place, const std::string& incoming, const std::string& outgoing) {
+    const auto data_dir = real_place(place.data_dir);
+    const auto from = side_copy_path(place, incoming), to = side_copy_path(place, outgoing);
+    const auto is_waiting = exists(from), has_left = exists(to);
+    if (!is_waiting || !has_left) return fail(is_waiting ? has_left.error() : is_waiting.error());
+    const bool is_inside = is_mount_point(data_dir);
+    if (!*is_waiting && *has_left && !(is_inside && is_mounted_swap_unfinished(data_dir))) return {};
+    if (!*is_waiting && !is_inside) return fail("there is no copy at " + from);
+
+    auto done = refuse_if_running(place);
+    if (done && *is_waiting && !*has_left) done = refuse_if_shared(place);
+    if (!is_inside) {
+        if (done && !*has_left) done = rename_durably(data_dir, to);
+        return done.and_then([&] { return rename_durably(from, data_dir); });
+    }
+
+    if (done && *is_waiting) done = remove_copy(place, ready_path(place));
+    if (done && *is_waiting) done = rename_durably(from, ready_path(place));
+    return done.and_then([&] { return swap_mounted(data_dir, to); });
+}
+
 Result<void> empty_in_place(const ServerFiles& place) {
     const auto data_dir = real_place(place.data_dir);
     if (auto idle = refuse_if_running(place); !idle) return idle;

@@ -193,6 +193,8 @@ std::string rewind_hazard(const ServerFiles& place) {
     for (const auto& path : entries_of(place.data_dir, FileKind::directory))
         if (base_name(path).starts_with(fmt::format("{}old-", inner_copy_prefix)))
             return path + " is the data directory from before a clone, and would be removed";
+        else if (base_name(path).starts_with(fmt::format("{}{}", inner_copy_prefix, kept_copy_prefix)))
+            return path + " is the data directory from before a restore, and would be removed";
 
     // pg_rewind sees these files under two names, and removes them under the one that its source lacks.
     const auto data_dir = resolved_path(place.data_dir);

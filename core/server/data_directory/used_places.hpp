@@ -7,6 +7,8 @@ namespace pgcm::server {
 
 // Begins the names of the copies inside a data directory that is a mount point. pg_basebackup skips such names.
 inline constexpr std::string_view inner_copy_prefix = "pgsql_tmp.pgcm-";
+// Begins the names of the side copies (clone_directory.hpp) that a restore keeps until it is finished.
+inline constexpr std::string_view kept_copy_prefix = "before-";
 
 // Whether PostgreSQL keeps data in a directory of this name, at the top of a data directory.
 bool is_postgres_directory(std::string_view name);

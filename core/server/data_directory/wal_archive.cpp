@@ -13,7 +13,8 @@ std::string archive_status(const ServerFiles& place, const std::string& name, co
     return place.data_dir + "/pg_wal/archive_status/" + name + suffix;
 }
 
-// `path` is relative to the data directory.
+}  // namespace
+
 Result<void> run_wal_command(const ServerFiles& place, const std::string& command, const std::string& name,
                              const std::string& path, milliseconds timeout) {
     const std::map<std::string, std::string> values{{"%f", name},
@@ -32,6 +33,8 @@ Result<void> run_wal_command(const ServerFiles& place, const std::string& comman
 
     Invocation invocation;
     invocation.argv = shell_command_in(place.data_dir, text);
+    // In its asynchronous mode, pgBackRest pushes only files that the server has marked as ready.
+    invocation.environment = {{"PGBACKREST_ARCHIVE_ASYNC", "n"}};
     invocation.timeout = timeout;
     invocation.grace = 0ms;
     const auto outcome = wait_for(invocation);
@@ -39,8 +42,6 @@ Result<void> run_wal_command(const ServerFiles& place, const std::string& comman
     if (!outcome->ok()) return fail(to_error(*outcome, invocation));
     return {};
 }
-
-}  // namespace
 
 Result<std::string> read_from_archive(const ServerFiles& place, const std::string& restore_command,
                                       const std::string& name, milliseconds timeout) {
@@ -100,6 +101,12 @@ Result<void> mark_archived(const ServerFiles& place, const std::vector<std::stri
         if (auto removed = remove_file(archive_status(place, name, ".ready")); !removed) return removed;
     }
     return {};
+}
+
+Result<void> mark_ready(const ServerFiles& place, const std::string& name) {
+    return write_file(archive_status(place, name, ".ready"), "").and_then([&] {
+        return remove_file(archive_status(place, name, ".done"));
+    });
 }
 
 Result<void> clear_copied_archive_status(const ServerFiles& place) {

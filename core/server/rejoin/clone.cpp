@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include "model/view.hpp"
+#include "server/data_directory/archive_backlog.hpp"
 #include "server/data_directory/clone_directory.hpp"
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/rejoin.hpp"
@@ -76,6 +77,7 @@ Detail Rejoin::copy_server(std::string directory) {
     auto& argv = invocation.argv;
     argv.insert(argv.end(), {"-D", directory, "-d", for_tools(source, clone_session(site_.node)).str()});
     argv.insert(argv.end(), {"-X", "stream", "-c", "fast", "-P", "--no-password"});
+    argv.push_back(fmt::format("--label={}", clone_label));
     if (const auto& rate = settings().max_rate) argv.push_back(fmt::format("--max-rate={}", *rate / 1024));
     for (const auto& [name, there, here] : tablespaces_) argv.push_back("--tablespace-mapping=" + there + "=" + here);
     if (!wal_directory_.empty()) argv.push_back("--waldir=" + wal_directory_);

@@ -274,6 +274,7 @@ TEST(Assess, slots_that_nobody_uses) {
                                    std::vector<Slot>{{"pgcm_b", true, false, {}, 10, {}},
                                                      {"backup", true, true, {}, 10, {}},
                                                      {"new", true, false, {}, {}, {}},
+                                                     {"archive_by_pgcm", true, false, {}, 10, {}},
                                                      {"sub", false, false, {}, 10, {}},
                                                      {"old_b", true, false, {}, 10, {}}}};
     pair.b().inventory = Inventory{

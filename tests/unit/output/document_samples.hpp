@@ -86,6 +86,8 @@ inline Observation full_standby() {
     node.max_replication_slots = 10;
     node.weak_durability = {{"synchronous_commit", "off", "role app"}};
     node.archive_stall = 5s;
+    node.archives = true;
+    node.unarchived = Lsn{0x3000000};
     node.timer_run = TimerRun{10s, "rules"};
     node.status_capacity = 2048;
     node.round_trip = 30ms;

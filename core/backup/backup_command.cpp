@@ -1,0 +1,176 @@
+// `pgcm backup setup`, `off` and `now`.
+#include <fmt/format.h>
+
+#include "backup/commands.hpp"
+#include "backup/orders.hpp"
+#include "commands/planned/follow.hpp"
+#include "commands/planned/plans.hpp"
+#include "node/cipher.hpp"
+#include "operation/store.hpp"
+#include "os/effective_user.hpp"
+#include "output/units.hpp"
+
+namespace pgcm::backup {
+namespace {
+
+class BackupCommand {
+  public:
+    BackupCommand(const config::Config& config, const CommandOptions& options)
+        : cluster_(config), options_(options), report_{"backup", options.dry_run, {}} {}
+
+    Result<OperationReport> set_up(const Settings& settings, bool replaces) {
+        auto done = find_nodes();
+        if (done) done = options_.agree(plan(settings));
+        if (done && !options_.dry_run) done = agents_.open(nodes_);
+        if (done && !settings.is_off()) done = try_repository(settings, replaces);
+        if (done) done = distribute(settings);
+        if (done && !settings.is_off()) done = restart_if_needed();
+        if (done && !settings.is_off()) done = settings.every > 0ms ? take_backup(false) : Result<void>{};
+        return done.map([this] { return report_; });
+    }
+
+    Result<OperationReport> back_up(bool is_full) {
+        return take_backup(is_full).map([this] { return report_; });
+    }
+
+  private:
+    Result<void> step(std::string name, std::string what, const std::function<Result<void>()>& work) {
+        return operation::run_blocking_step(report_, options_.progress, std::move(name), std::move(what), work);
+    }
+
+    Result<void> order(const NodeName& node, Order kind, const nlohmann::json& arguments) {
+        return send_order(agents_, node, kind, arguments).map([this](const nlohmann::json& answer) {
+            answer_ = answer;
+        });
+    }
+
+    Result<void> find_nodes() {
+        if (!has_unix_users()) return fail(ErrorCode::usage, "this command is not supported on Windows");
+        const auto& view = cluster_.probe();
+        if (auto ready = operation::check_agents_can_operate(cluster_); !ready) return ready;
+
+        nodes_ = {cluster_.primary().value()};
+        for (const auto* node : view.servers()) {
+            if (node->node == nodes_.front()) continue;
+            if (node->reach != Reach::accepting || !has_session(*node, agent_session(node->node)))
+                return fail(ErrorCode::refused,
+                            fmt::format("the server or the agent of {} is not running, and all nodes take part",
+                                        node->node.str()),
+                            "start it, or remove the node; see `pgcm status`");
+            nodes_.push_back(node->node);
+        }
+        return {};
+    }
+
+    std::string plan(const Settings& settings) const {
+        if (settings.is_off())
+            return "All nodes stop archiving, and no more backups are taken. The repository stays as it is.";
+        auto text = "All nodes will archive their WAL to " + describe(settings) + ".";
+        if (settings.every > 0ms)
+            text += fmt::format("\nThe primary takes a backup now and every {}; a full one every {}.",
+                                output::duration(settings.every), output::duration(settings.full_every));
+        const auto servers = cluster_.view().servers();
+        if (!std::ranges::all_of(servers, &Observation::archives))
+            text += "\narchive_mode needs a restart of each server, which is done in turn, with a switchover.";
+        return text;
+    }
+
+    Result<void> try_repository(const Settings& settings, bool replaces) {
+        nlohmann::json arguments{{"settings", settings}, {"replaces", replaces}};
+        auto done =
+            step("create", "prepare the repository", [&] { return order(nodes_.front(), Order::create, arguments); });
+        arguments["system"] = answer_;
+        for (const auto& node : nodes_)
+            if (done)
+                done = step("test", "test the repository from " + node.str(),
+                            [&] { return order(node, Order::test, arguments); });
+        return done;
+    }
+
+    // Once they are stored, each agent also applies them by itself.
+    Result<void> distribute(const Settings& settings) {
+        nlohmann::json arguments{{"settings", settings}};
+        auto done = step("store", "store the settings in the cluster",
+                         [&] { return order(nodes_.front(), Order::store, arguments); });
+        arguments["version"] = answer_;
+        for (const auto& node : nodes_) {
+            if (done)
+                done = step("apply", "set archive_command and restore_command on " + node.str(),
+                            [&] { return order(node, Order::apply, arguments); });
+            agents_.close(node);
+        }
+        return done;
+    }
+
+    Result<void> restart_if_needed() {
+        if (options_.dry_run) return step("restart", "restart the servers in turn, if needed", {});
+        // Each backend notices the reload by itself.
+        cluster_.sleep(500ms);
+        return commands::plan_rolling_restart(cluster_, true)
+            .and_then([this](const auto& operation) {
+                return commands::run_operation(cluster_, operation, {options_.progress});
+            })
+            .map([this](const operation::PlannedOperation& done) {
+                std::ranges::copy(done.report().steps, std::back_inserter(report_.steps));
+            });
+    }
+
+    Result<void> take_backup(bool is_full) {
+        return step("backup", is_full ? "take a full backup" : "take a backup", [&]() -> Result<void> {
+            cluster_.wait_until(cluster_.config().command_timeout,
+                                [this](const View&) { return cluster_.primary().has_value(); });
+            const auto primary = cluster_.primary();
+            if (!primary) return fail(primary.error());
+
+            const auto id = node::random_secret();
+            return order(*primary, Order::request_backup, {{"id", id}, {"full", is_full}}).and_then([&] {
+                return await_backup(*primary, id);
+            });
+        });
+    }
+
+    // The worker ends a backup that makes no progress.
+    Result<void> await_backup(const NodeName& primary, const std::string& id) {
+        constexpr milliseconds brief_backup = 30s;
+        const auto& clock = cluster_.clock();
+        for (const auto began = clock.now();; cluster_.sleep(500ms)) {
+            // Other commands need the agent too.
+            if (clock.now() > began + brief_backup) {
+                agents_.close(primary);
+                cluster_.sleep(5s);
+            }
+            auto asked = order(primary, Order::backup_status, {});
+            if (!asked && asked.error().code == ErrorCode::busy) continue;
+            if (!asked) return asked;
+
+            const std::string error = answer_.at("error");
+            if (answer_.at("served") == id)
+                return error.empty() ? Result<void>{} : fail(error, "on " + primary.str() + ": pgcm history");
+            if (!answer_.at("busy"))
+                return fail("the backup on " + primary.str() + " was interrupted", "pgcm backup now");
+            if (cluster_.probe().find(primary)->reach == Reach::accepting && !cluster_.view().find(primary)->archives)
+                return fail(ErrorCode::refused, "archive_mode is not on on " + primary.str(),
+                            "pgcm restart --rolling --pending");
+        }
+    }
+
+    operation::BlockingCluster cluster_;
+    const CommandOptions& options_;
+    upgrade::OrderClient agents_{cluster_};
+    OperationReport report_;
+    std::vector<NodeName> nodes_;  // the primary first
+    nlohmann::json answer_;        // to the last order
+};
+
+}  // namespace
+
+Result<OperationReport> set_up_backups(const config::Config& config, const Settings& settings, bool replaces,
+                                       const CommandOptions& options) {
+    return BackupCommand{config, options}.set_up(settings, replaces);
+}
+
+Result<OperationReport> back_up_now(const config::Config& config, bool is_full, const CommandOptions& options) {
+    return BackupCommand{config, options}.back_up(is_full);
+}
+
+}  // namespace pgcm::backup

@@ -1,0 +1,44 @@
+#pragma once
+// `pgcm backup` and `pgcm restore`, on any node's host. Each blocks until it is done.
+#include "backup/plan.hpp"
+#include "bootstrap/set_up.hpp"
+#include "commands/commands.hpp"
+#include "operation/record.hpp"
+
+namespace pgcm::backup {
+
+struct CommandOptions {
+    bool dry_run = false;
+    commands::Progress progress{};  // may be empty
+    commands::Agree agree{};        // is told the plan also in a dry run
+};
+
+// Settings that are off end archiving. `replaces`: also a site's own archive_command.
+Result<OperationReport> set_up_backups(const config::Config& config, const Settings& settings, bool replaces,
+                                       const CommandOptions& options);
+Result<OperationReport> back_up_now(const config::Config& config, bool is_full, const CommandOptions& options);
+
+struct Drill {
+    WallTime at;
+    std::string target;
+    milliseconds restore{0}, recovery{0}, check{0};
+};
+// Restores beside the local server, checks the copy with amcheck, and removes it.
+Result<OperationReport> run_drill(const config::Config& config, const Target& target, const CommandOptions& options);
+// The last one that succeeded on this host.
+std::optional<Drill> last_drill(const std::string& state_dir);
+
+// Its check writes one commit and completes a WAL segment, also in a dry run.
+Result<operation::PlannedOperation> restore_cluster(const config::Config& config, const Target& target,
+                                                    const CommandOptions& options);
+// Returns to the oldest kept copy.
+Result<operation::PlannedOperation> undo_restore(const config::Config& config, const CommandOptions& options);
+Result<OperationReport> finish_restore(const config::Config& config, const CommandOptions& options);
+// Ends this host's part in a restore that cannot go on.
+Result<OperationReport> abandon_restore(const config::Config& config, const CommandOptions& options);
+
+// `pgcm init` with the data of a backup.
+Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap::SetUpRequest request,
+                                          const Settings& settings, const Target& target);
+
+}  // namespace pgcm::backup

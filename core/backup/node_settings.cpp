@@ -1,0 +1,178 @@
+#include "backup/node_settings.hpp"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+
+#include "bootstrap/sql.hpp"
+#include "node/admin/key.hpp"
+#include "node/cipher.hpp"
+#include "output/units.hpp"
+#include "server/restore_wrapper.hpp"
+#include "upgrade/layout.hpp"
+#include "upgrade/survey.hpp"
+
+namespace pgcm::backup {
+namespace {
+
+constexpr std::string_view settings_purpose = "backup settings";
+
+constexpr std::string_view server_state_sql = R"(SELECT NOT pg_is_in_recovery(),
+  (SELECT system_identifier FROM pg_control_system()),
+  pg_size_bytes(current_setting('wal_segment_size')),
+  CASE WHEN pg_is_in_recovery() THEN (SELECT redo_wal_file FROM pg_control_checkpoint())
+    ELSE pg_walfile_name(pg_current_wal_lsn()) END,
+  (SELECT (extract(epoch FROM last_archived_time) * 1000000)::int8 FROM pg_stat_archiver),
+  (SELECT coalesce(json_object_agg(oid, pg_tablespace_location(oid)), '{}') FROM pg_tablespace
+    WHERE pg_tablespace_location(oid) LIKE '/%'),
+  (extract(epoch FROM clock_timestamp()) * 1000000)::int8,
+  (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver))";
+
+std::string applied_path(const std::string& state_dir) {
+    return state_dir + "/backup.json";
+}
+
+WallTime time_of_microseconds(const std::string& text) {
+    return WallTime{std::chrono::microseconds{std::stoll(text)}};
+}
+
+// After `pgcm backup off`, archive_mode stays on until the next restart, and the server must not keep its WAL.
+Result<std::vector<std::string>> archiving_statements(const config::Config& config, const Settings& settings,
+                                                      bool has_timeout) {
+    if (settings.is_off())
+        return std::vector<std::string>{"SET archive_command = 'true'", "RESET restore_command",
+                                        "SET archive_mode = off"};
+
+    return open_repository(settings, backup_dir_of(config)).map([&](const std::unique_ptr<Repository>& repository) {
+        std::vector<std::string> statements{
+            "SET archive_command = " + bootstrap::literal(repository->archive_command()),
+            "SET restore_command = " + bootstrap::literal(repository->restore_command()), "SET archive_mode = on"};
+        if (!has_timeout) statements.emplace_back("SET archive_timeout = '1min'");
+        return statements;
+    });
+}
+
+}  // namespace
+
+Result<bootstrap::HostServer> local_server(const config::Config& config) {
+    if (is_superuser())
+        return fail(ErrorCode::refused, "backups need an agent that runs as the server's user, not as root");
+    return upgrade::present_copy(config).and_then(upgrade::running_server);
+}
+
+Result<std::vector<std::string>> query_row(const bootstrap::HostServer& server, const std::string& sql) {
+    return bootstrap::query_as_superuser(server, sql, "pgcm").map([](const postgres::Table& table) {
+        std::vector<std::string> cells;
+        if (!table.rows.empty())
+            for (const auto& cell : table.rows.front()) cells.push_back(cell.value_or(""));
+        return cells;
+    });
+}
+
+Result<ServerState> read_server_state(const bootstrap::HostServer& server) try {
+    return query_row(server, std::string{server_state_sql}).map([](const std::vector<std::string>& row) {
+        return ServerState{row.at(0) == "t",
+                           std::stoull(row.at(1)),
+                           std::stoull(row.at(2)),
+                           timeline_of_wal_file(row.at(3)).value(),
+                           row.at(4).empty() ? std::nullopt : std::optional{time_of_microseconds(row.at(4))},
+                           nlohmann::json::parse(row.at(5)).get<Tablespaces>(),
+                           time_of_microseconds(row.at(6)),
+                           row.at(7) == "t"};
+    });
+} catch (const std::exception& error) {
+    return fail(std::string{"could not parse the state of the server: "} + error.what());
+}
+
+Result<StoredSettings> store_in_cluster(const config::Config& config, const Settings& settings) {
+    const auto key = node::read_admin_key(config.state_dir);
+    const auto server = local_server(config);
+    if (!key || !server) return fail(key ? server.error() : key.error());
+
+    // A cluster of an earlier release lacks the table.
+    const auto sql = fmt::format(
+        "{} WITH old AS (DELETE FROM pgcm.backup RETURNING version)"
+        " INSERT INTO pgcm.backup SELECT pgcm.version_after(max(version)), '{}' FROM old RETURNING version",
+        bootstrap::schema_sql, node::encrypt(settings_purpose, *key, json_text(settings)));
+    return query_row(*server, sql).map([&](const auto& row) {
+        return StoredSettings{std::stoll(row.at(0)), settings};
+    });
+}
+
+Result<StoredSettings> read_from_cluster(const config::Config& config, const bootstrap::HostServer& server) try {
+    const auto table = query_row(server, "SELECT to_regclass('pgcm.backup')");
+    if (!table) return fail(table.error());
+    if (table->at(0).empty()) return StoredSettings{};
+    const auto row = query_row(server, "SELECT version, sealed FROM pgcm.backup");
+    if (!row) return fail(row.error());
+    if (row->empty()) return StoredSettings{};
+
+    const auto key = node::read_admin_key(config.state_dir);
+    const auto text = node::decrypt(settings_purpose, key.value_or(""), row->at(1));
+    if (!text) return fail("this host's admin key does not open the backup settings", node::admin_key_hint);
+    return StoredSettings{std::stoll(row->at(0)), nlohmann::json::parse(*text).get<Settings>()};
+} catch (const std::exception& error) {
+    return fail(std::string{"could not parse the backup settings: "} + error.what(),
+                "install the same version on all hosts");
+}
+
+Result<StoredSettings> read_applied(const std::string& state_dir) try {
+    return read_file(applied_path(state_dir)).map([](const std::optional<std::string>& text) {
+        if (!text) return StoredSettings{};
+        const auto document = nlohmann::json::parse(*text);
+        return StoredSettings{document.at("version"), document.at("settings").get<Settings>()};
+    });
+} catch (const nlohmann::json::exception&) {
+    return StoredSettings{};  // the worker applies those of the cluster again
+}
+
+Result<void> apply(const config::Config& config, const StoredSettings& stored) {
+    const auto server = local_server(config);
+    const auto present = server.and_then([](const bootstrap::HostServer& running) {
+        return query_row(running, "SELECT current_setting('restore_command'), current_setting('archive_timeout')");
+    });
+    if (!present) return fail(present.error());
+    // The agent would put the old command back when it ends the restriction.
+    if (server::parse_wrapper(present->at(0)))
+        return fail(ErrorCode::busy, "restore_command is restricted for a failover", "retry in a minute");
+
+    const auto statements = archiving_statements(config, stored.settings, present->at(1) != "0");
+    if (!statements) return fail(statements.error());
+    for (const auto& statement : *statements)
+        if (const auto set = query_row(*server, "ALTER SYSTEM " + statement); !set) return fail(set.error());
+    if (const auto reloaded = query_row(*server, "SELECT pg_reload_conf()"); !reloaded) return fail(reloaded.error());
+
+    const nlohmann::json document{
+        {"schema", "pgcm.backup_settings/1"}, {"version", stored.version}, {"settings", stored.settings}};
+    auto done = write_file(applied_path(config.state_dir), json_text(document) + "\n");
+    if (done && stored.settings.is_off()) done = remove_tree(backup_dir_of(config));
+    return done;
+}
+
+Result<void> check_archiving_is_free(const config::Config& config, const bootstrap::HostServer& server,
+                                     bool may_replace) {
+    const auto row = query_row(server,
+                               "SELECT current_setting('archive_mode'), current_setting('archive_command'),"
+                               " current_setting('archive_library', true)");
+    const auto applied = read_applied(config.state_dir);
+    if (!row || !applied) return fail(row ? applied.error() : row.error());
+    if (!row->at(2).empty())
+        return fail(ErrorCode::refused, "the server archives by the library " + row->at(2),
+                    "pgcm settings --reset archive_library");
+
+    const auto& command = row->at(1);
+    const bool does_nothing = command.empty() || command == "true" || command == "/bin/true" || command == ":";
+    if (row->at(0) == "off" || does_nothing || applied->version > 0 || may_replace) return {};
+    return fail(ErrorCode::refused, "the server archives already, by: " + output::printable(without_secrets(command)),
+                "--replace gives that command up");
+}
+
+Result<std::unique_ptr<Repository>> local_repository(const config::Config& config) {
+    const auto applied = read_applied(config.state_dir);
+    if (!applied) return fail(applied.error());
+    if (applied->settings.is_off())
+        return fail(ErrorCode::refused, "this node has no backup repository", "pgcm backup setup --repository DIR");
+    return open_repository(applied->settings, backup_dir_of(config));
+}
+
+}  // namespace pgcm::backup

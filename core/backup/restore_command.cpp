@@ -1,0 +1,270 @@
+// `pgcm restore`: checks the target and the nodes, hands the operation to the primary's agent, and reports its
+// progress.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "backup/commands.hpp"
+#include "backup/orders.hpp"
+#include "backup/restore_host.hpp"
+#include "backup/restore_rules.hpp"
+#include "commands/planned/follow.hpp"
+#include "failover/membership/recovery.hpp"
+#include "failover/promises.hpp"
+#include "operation/store.hpp"
+#include "os/effective_user.hpp"
+#include "output/units.hpp"
+#include "server/data_directory/used_places.hpp"
+
+namespace pgcm::backup {
+namespace {
+
+using operation::OperationKind;
+using operation::PlannedOperation;
+
+class RestoreCommand {
+  public:
+    RestoreCommand(const config::Config& config, const CommandOptions& options) : cluster_(config), options_(options) {}
+
+    Result<PlannedOperation> restore(const Target& target) {
+        OperationReport checks;
+        std::optional<RestorePlan> plan;
+        auto done = find_participants();
+        if (done)
+            done = operation::run_blocking_step(
+                checks, options_.progress, "check", "check that the archive reaches " + describe(target),
+                [&] { return find_plan(target).map([&](const RestorePlan& found) { plan = found; }); });
+        for (const auto& node : nodes_)
+            if (done) done = send_order(agents_, node, Order::check_room, {{"plan", *plan}}).map([](const auto&) {});
+        if (!done) return fail(done.error());
+
+        const auto text = fmt::format(
+            "All nodes restore {}.\nALL WRITES AFTER {} WILL BE DISCARDED: {}. Passwords and the membership stay as "
+            "they "
+            "are now; logical replication slots are lost.\nWrites go on until the copies are ready. The present data "
+            "is kept "
+            "until `pgcm restore --finish`.",
+            describe(*plan), describe(target), discarded(*plan));
+        return carry_out(operation::new_operation(OperationKind::restore, "restore to " + describe(target)), plan,
+                         restored_copy_name, text);
+    }
+
+    Result<PlannedOperation> undo() {
+        const auto kept = find_participants().and_then([this] { return read_kept(); });
+        if (!kept) return fail(kept.error());
+        if (kept->empty())
+            return fail(ErrorCode::refused, "there is no restore to undo",
+                        "an undo works until `pgcm restore --finish`");
+
+        const auto& [name, holders] = *kept->begin();
+        if (std::ranges::count(holders, nodes_.front().str()) == 0)
+            return fail(ErrorCode::refused,
+                        fmt::format("the primary {} has no copy from before the restore", nodes_.front().str()),
+                        "pgcm switchover --to " + shell_quoted(holders.front()));
+        const auto text = fmt::format(
+            "The cluster returns to the copy {}, as it was when that restore began to stop the servers.\nALL WRITES "
+            "SINCE THEN WILL BE "
+            "DISCARDED. The present data is kept until `pgcm restore --finish`.",
+            name);
+        return carry_out(operation::new_operation(OperationKind::undo_restore, "undo of the restore"), std::nullopt,
+                         name, text);
+    }
+
+    Result<OperationReport> finish() {
+        const auto kept = find_nodes().and_then([this] { return read_kept(); });
+        if (!kept) return fail(kept.error());
+        if (kept->empty())
+            return fail(ErrorCode::refused, "no reachable node keeps data from before a restore", "pgcm status");
+
+        std::string text = "These copies will be deleted, and no undo is possible afterwards:";
+        for (const auto& [name, holders] : *kept) text += fmt::format("\n  {} on {}", name, fmt::join(holders, ", "));
+        auto done = options_.agree(text);
+        OperationReport report{"finish_restore", options_.dry_run, {}};
+        for (const auto& node : nodes_) {
+            if (!done) break;
+            operation::StepRunner step{report, options_.progress, "remove_copy",
+                                       "remove the kept data on " + node.str()};
+            if (!step.begin()) continue;
+            const auto removed = send_order(agents_, node, Order::finish);
+            done = step.end(removed.map([](const auto&) {}), removed ? removed->get<std::string>() : "");
+        }
+        for (const auto& node : absent_)
+            report.steps.push_back(operation::step_of("remove_copy", "remove the kept data on " + node,
+                                                      StepState::skipped,
+                                                      "it is down; run this again when it is back"));
+        return done.map([&] { return report; });
+    }
+
+    Result<OperationReport> abandon() {
+        const auto& config = cluster_.config();
+        const auto record = load_restore_record(config.state_dir);
+        if (!record) return fail(record.error());
+        if (!*record || !config.local)
+            return fail(ErrorCode::refused, "no restore is in progress on this host", "pgcm operation");
+
+        const auto& coordinator = (*record)->coordinator;
+        const auto* seen = cluster_.probe().find(coordinator);
+        if (coordinator != config.local && seen != nullptr && accepts_as(Role::primary, *seen))
+            return fail(ErrorCode::refused, coordinator.str() + " is running, and continues the restore",
+                        "run this on that host first");
+
+        const auto text =
+            coordinator == config.local
+                ? "This host leaves the restore, and starts as a standby with its data from before. Do the same on the "
+                  "others."
+                : fmt::format(
+                      "This host leaves the restore. You guarantee that {} stays down until it has done the same.",
+                      coordinator.str());
+        OperationReport report{"abandon_restore", options_.dry_run, {}};
+        return options_.agree(text)
+            .and_then([&] {
+                return operation::run_blocking_step(report, options_.progress, "release",
+                                                    "start the server as a standby, and release the agent",
+                                                    [this] { return ask_worker_to_abandon(); });
+            })
+            .map([&] { return report; });
+    }
+
+  private:
+    using Kept = std::map<std::string, std::vector<std::string>>;  // the nodes, by the name of the copy
+
+    Result<void> find_nodes() {
+        if (!has_unix_users()) return fail(ErrorCode::usage, "this command is not supported on Windows");
+        const auto is_tended = [](const Observation* node) {
+            return node->reach == Reach::accepting && has_session(*node, agent_session(node->node));
+        };
+        // The workers of the last operation end a moment after it.
+        cluster_.wait_until(5s, [&](const View& view) { return std::ranges::all_of(view.servers(), is_tended); });
+        if (auto ready = operation::check_agents_can_operate(cluster_); !ready) return ready;
+
+        nodes_ = {cluster_.primary().value()};
+        for (const auto* node : cluster_.view().servers()) {
+            if (node->node == nodes_.front()) continue;
+            if (is_tended(node))
+                nodes_.push_back(node->node);
+            else
+                absent_.push_back(node->node.str());
+        }
+        return agents_.open(nodes_);
+    }
+
+    // Rule 1. A node that is not restored must find no majority, now or later.
+    Result<void> find_participants() {
+        if (auto found = find_nodes(); !found || absent_.empty()) return found;
+
+        const auto& policy = cluster_.config().policy;
+        const auto voters = policy.voter_names();
+        const auto others = std::ranges::count_if(
+            voters, [this](const NodeName& name) { return std::ranges::count(nodes_, name) == 0; });
+        if (policy.quorum == Quorum::majority && others < majority_of(voters.size())) return {};
+        return fail(
+            ErrorCode::refused,
+            fmt::format("the server or the agent of {} is not running, and it could be elected with its old data",
+                        fmt::join(absent_, ", ")),
+            "start it, or remove it with `pgcm remove`");
+    }
+
+    Result<Kept> read_kept() {
+        Kept kept;
+        for (const auto& node : nodes_) {
+            const auto names = send_order(agents_, node, Order::kept);
+            if (!names) return fail(names.error());
+            for (const auto& name : *names) kept[name.get<std::string>()].push_back(node.str());
+        }
+        return kept;
+    }
+
+    Result<RestorePlan> find_plan(const Target& target) {
+        if (target.lsn && !target.timeline) {
+            const auto kept = read_kept();
+            if (!kept) return fail(kept.error());
+            if (!kept->empty())
+                return fail(ErrorCode::usage, "after a restore, the same LSN is on two timelines",
+                            "choose one with --timeline; `pgcm history` shows which one the restore has left");
+        }
+        return send_order(agents_, nodes_.front(), Order::plan, {{"target", target}})
+            .map([](const nlohmann::json& answer) { return answer.get<RestorePlan>(); });
+    }
+
+    std::string discarded(const RestorePlan& plan) const {
+        const auto& view = cluster_.view();
+        const auto& primary = *view.find(nodes_.front());
+        const auto& target = plan.target;
+        if (target.timeline != plan.newest) return "all since the last restore, and what followed the target before it";
+        if (target.time)
+            return "those of the last " +
+                   output::duration(std::chrono::floor<std::chrono::seconds>(view.taken_at - *target.time));
+        return output::size(bytes_between(target.lsn.value_or(Lsn{}), primary.written.value_or(Lsn{}))) + " of WAL";
+    }
+
+    Result<PlannedOperation> carry_out(PlannedOperation operation, const std::optional<RestorePlan>& plan,
+                                       const std::string& incoming, std::string text) {
+        const auto& view = cluster_.view();
+        const auto& policy = cluster_.config().policy;
+        const auto recoveries =
+            std::max(failover::highest_term(view, State{}, policy), policy.members.term) / failover::recovery_term_step;
+        if (recoveries + 2 > std::numeric_limits<Term>::max() / failover::recovery_term_step)
+            return fail(ErrorCode::refused, "the cluster has used up its terms",
+                        "create a new one with `pgcm init --restore`");
+
+        RestoreRecord record;
+        record.coordinator = nodes_.front();
+        record.participants.assign(nodes_.begin() + 1, nodes_.end());
+        record.term = (recoveries + 1) * failover::recovery_term_step;
+        record.plan = plan;
+        record.incoming = incoming;
+        record.outgoing = std::string{server::kept_copy_prefix} + file_stamp(view.taken_at);
+        record.left = plan ? plan->newest : view.find(record.coordinator)->timeline.value_or(Timeline{});
+        operation.steps = restore_steps(record);
+        record.operation = operation;
+
+        if (!absent_.empty())
+            text += fmt::format("\nNot running, and rewound or cloned after its return: {}.", fmt::join(absent_, ", "));
+        // Each agent serves one client, and the coordinator needs the others.
+        for (const auto& node : nodes_) agents_.close(node);
+        if (auto agreed = options_.agree(text); !agreed) return fail(agreed.error());
+        if (options_.dry_run) return operation;
+
+        const auto begun = send_order(agents_, record.coordinator, Order::begin, {{"record", record}});
+        agents_.close(record.coordinator);
+        if (!begun) return fail(begun.error());
+        return commands::follow_operation(cluster_, operation.id, {options_.progress, no_deadline})
+            .and_then(commands::outcome_of);
+    }
+
+    Result<void> ask_worker_to_abandon() {
+        const auto& config = cluster_.config();
+        if (auto written = write_file(abandon_request_path(config.state_dir), ""); !written) return written;
+        const auto timeout = 10 * config.command_timeout;
+        if (cluster_.wait_until(timeout, [&](const View&) { return !has_restore_record(config.state_dir); })) return {};
+        return fail(ErrorCode::timeout,
+                    fmt::format("the worker has not ended within {}; the request stands", output::duration(timeout)),
+                    "check that pgcm-watch runs, and see " + config.state_dir + "/worker.log");
+    }
+
+    operation::BlockingCluster cluster_;
+    const CommandOptions& options_;
+    upgrade::OrderClient agents_{cluster_};
+    std::vector<NodeName> nodes_;  // that take part, the primary first
+    std::vector<std::string> absent_;
+};
+
+}  // namespace
+
+Result<PlannedOperation> restore_cluster(const config::Config& config, const Target& target,
+                                         const CommandOptions& options) {
+    return RestoreCommand{config, options}.restore(target);
+}
+
+Result<PlannedOperation> undo_restore(const config::Config& config, const CommandOptions& options) {
+    return RestoreCommand{config, options}.undo();
+}
+
+Result<OperationReport> finish_restore(const config::Config& config, const CommandOptions& options) {
+    return RestoreCommand{config, options}.finish();
+}
+
+Result<OperationReport> abandon_restore(const config::Config& config, const CommandOptions& options) {
+    return RestoreCommand{config, options}.abandon();
+}
+
+}  // namespace pgcm::backup

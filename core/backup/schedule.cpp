@@ -1,0 +1,33 @@
+#include "backup/schedule.hpp"
+
+namespace pgcm::backup {
+
+std::optional<BackupKind> due_backup(const Settings& settings, const ScheduleFacts& facts) {
+    if (settings.every == 0ms) return std::nullopt;
+
+    const auto usable = backups_on(facts.backups, facts.lineage);
+    const bool is_needed_now = usable.empty() || facts.has_lasting_gap || facts.has_new_tablespace ||
+                               (facts.begins_with_restore && usable.back().timeline != facts.lineage.timeline);
+    if (!is_needed_now && facts.now < usable.back().ended + settings.every) return std::nullopt;
+    return next_kind(settings, facts);
+}
+
+// An incremental backup builds on the newest one, which a restore may have left on another branch.
+BackupKind next_kind(const Settings& settings, const ScheduleFacts& facts) {
+    const auto full = std::find_if(facts.backups.rbegin(), facts.backups.rend(), std::mem_fn(&Backup::is_full));
+    if (full == facts.backups.rend() || facts.now >= full->ended + settings.full_every) return BackupKind::full;
+
+    const auto& newest = facts.backups.back();
+    return facts.lineage.contains(newest.timeline, newest.end) ? BackupKind::incremental : BackupKind::full;
+}
+
+std::optional<Backup> oldest_complete(const Backups& usable, const std::set<std::string>& archived,
+                                      const Lineage& lineage, std::uint64_t segment_bytes) {
+    for (const auto& backup : usable) {
+        const auto range = contiguous_wal(archived, lineage, backup.start, segment_bytes);
+        if (range.missing.empty() && range.end >= backup.end) return backup;
+    }
+    return std::nullopt;
+}
+
+}  // namespace pgcm::backup

@@ -1,0 +1,242 @@
+#include "backup/side_copy.hpp"
+
+#include <fmt/format.h>
+
+#include <boost/algorithm/string/replace.hpp>
+#include <fstream>
+#include <thread>
+
+#include "bootstrap/programs.hpp"
+#include "os/clock.hpp"
+#include "os/file_transfer.hpp"
+#include "output/units.hpp"
+#include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/own_files.hpp"
+#include "server/data_directory/used_places.hpp"
+#include "upgrade/programs.hpp"
+#include "upgrade/trial_server.hpp"
+
+namespace pgcm::backup {
+namespace {
+
+// Below this, a recovery beside the running server is given up rather than let that one's disk fill.
+constexpr std::uint64_t least_free_bytes = std::uint64_t{64} << 20U;
+
+// An LSN names the first record that is left out, whether it comes from pg_waldump or from pg_current_wal_lsn().
+std::vector<std::string> target_options(const Target& target) {
+    std::vector<std::string> options{"--recovery_target_timeline=" +
+                                     (target.timeline ? to_string(*target.timeline) : "current")};
+    if (target.lsn) {
+        options.insert(options.end(),
+                       {"--recovery_target_lsn=" + to_string(*target.lsn), "--recovery_target_inclusive=off"});
+    } else if (target.time) {
+        const auto time =
+            boost::replace_all_copy(boost::replace_all_copy(format_time(*target.time), "T", " "), "Z", "+00");
+        options.insert(options.end(), {"--recovery_target_time=" + time, "--recovery_target_inclusive=on"});
+    }
+    return options;
+}
+
+bool has_stopped_at_target(const std::string& log_file) {
+    std::ifstream log{log_file};
+    for (std::string line; std::getline(log, line);)
+        if (line.starts_with("LOG:  recovery stopping ")) return true;
+    return false;
+}
+
+bool accepts_connections(const std::string& data_dir) {
+    const auto postmaster = server::read_postmaster_file(data_dir);
+    return postmaster && *postmaster && (*postmaster)->status == "ready";
+}
+
+}  // namespace
+
+std::string recovery_failure(const std::string& log) {
+    std::string last;
+    for (const auto& line : postgres::split(log, '\n')) {
+        if (line.starts_with("FATAL:  ") || line.starts_with("PANIC:  "))
+            return output::printable(line.substr(line.find("  ") + 2));
+        if (!line.empty()) last = line;
+    }
+    return output::printable(last);
+}
+
+SideCopy::SideCopy(server::ServerFiles files, std::string name, std::string work_dir, Host host)
+    : files_(std::move(files)),
+      name_(std::move(name)),
+      path_(server::side_copy_path(files_, name_)),
+      work_dir_(std::move(work_dir)),
+      host_(host) {}
+
+bool SideCopy::exists() const {
+    return pgcm::exists(path_).value_or(true);
+}
+
+Result<void> SideCopy::check_room(const RestorePlan& plan) const {
+    if (const auto obstacle = server::clone_obstacle(files_); !obstacle.empty())
+        return fail(ErrorCode::refused, "cannot restore beside the data directory: " + obstacle);
+    if (auto own = server::refuse_if_shared(files_); !own) return own;
+
+    // The backup does not say how its size is divided among the tablespaces.
+    std::map<std::uint64_t, std::uint64_t> free{{file_system_of(path_), free_bytes_at(path_)}};
+    for (const auto& [oid, location] : plan.tablespaces) {
+        if (refusal(existing_parent(location), to_write))
+            return fail(ErrorCode::refused, "the backup has a tablespace in " + location + ", which cannot be created",
+                        "create that directory for the server's user");
+        free.try_emplace(file_system_of(location), free_bytes_at(location));
+    }
+
+    std::uint64_t available = 0;
+    for (const auto& [file_system, bytes] : free) available += bytes;
+    const auto needed = plan.backup.bytes + plan.backup.bytes / 10 + 2 * least_free_bytes;
+    if (available >= needed) return {};
+    return fail(ErrorCode::refused,
+                fmt::format("not enough disk space for {}: {} are free, {} needed", path_, output::size(available),
+                            output::size(needed)),
+                "the present data stays beside the restored copy; free some space, or end an earlier restore with "
+                "`pgcm restore --finish`");
+}
+
+Tablespaces SideCopy::places_for(const Tablespaces& tablespaces, const std::string& stamp) const {
+    Tablespaces places;
+    for (const auto& [oid, location] : tablespaces) {
+        const bool is_free = names_in(location).value_or(Paths{}).empty();
+        places[oid] = host_ == Host::fresh && is_free ? location : server::place_for_clone(files_, location, stamp);
+    }
+    return places;
+}
+
+// Recovery would otherwise write into the tablespaces of the running server.
+Result<void> SideCopy::check_tablespace_links(const Tablespaces& places) const {
+    for (const auto& link : server::tablespace_links(path_)) {
+        const auto place = places.find(base_name(link));
+        if (place != places.end() && resolved_path(link) == resolved_path(place->second)) continue;
+        const auto error =
+            fail(ErrorCode::refused, fmt::format("the restore has linked {} to {}", link, resolved_path(link)),
+                 "the program must put each tablespace where its arguments say");
+        (void)remove_file(link);
+        return error;
+    }
+    return remove_file(path_ + "/tablespace_map");
+}
+
+Result<void> SideCopy::restore(Repository& repository, const RestorePlan& plan, const Watch& watch) const {
+    auto done = remove();
+    if (done) done = check_room(plan);
+    if (done) done = make_directory(path_);
+    if (!done) return done;
+
+    const auto stamp = file_stamp(SystemClock{}.wall()) + "-" + name_;
+    const auto places = places_for(plan.tablespaces, stamp);
+    done = repository.restore(plan.backup, path_, places, watch);
+    if (done) done = check_tablespace_links(places);
+    if (const auto wal = files_.data_dir + "/pg_wal"; done && is_link(wal))
+        done = server::move_wal(path_, server::wal_place_for_clone(files_, real_place(wal), stamp, false));
+    return done;
+}
+
+Result<void> SideCopy::adopt_configuration() const {
+    return server::adopt_configuration(files_, path_).and_then([this] {
+        return server::adopt_own_files(files_, path_);
+    });
+}
+
+Result<void> SideCopy::prepare_recovery() const {
+    auto done = end_processes();
+    if (done) done = upgrade::prepare_work_dir(work_dir_);
+    if (done) done = server::clear_signals(path_);
+    if (done) done = write_file(path_ + "/recovery.signal", "");
+
+    // A new timeline gets the first number of which the server finds no history file.
+    for (const auto& name : host_ == Host::node ? names_in(files_.data_dir + "/pg_wal").value_or(Paths{}) : Paths{}) {
+        if (!done || !name.ends_with(".history") || pgcm::exists(path_ + "/pg_wal/" + name).value_or(true)) continue;
+        done = read_file(files_.data_dir + "/pg_wal/" + name).and_then([&](const std::optional<std::string>& text) {
+            return text ? write_file(path_ + "/pg_wal/" + name, *text) : Result<void>{};
+        });
+    }
+    return done;
+}
+
+Result<void> SideCopy::recover(const Repository& repository, const Target& target, const Watch& watch) const {
+    return run_server(repository, target, {}, watch).and_then([this] {
+        return server::prepare_standby(path_, server::Upstream{});
+    });
+}
+
+Result<void> SideCopy::promote(const Repository& repository, const Target& target, const Work& work,
+                               const Watch& watch) const {
+    return run_server(repository, target, work, watch);
+}
+
+Result<void> SideCopy::run_server(const Repository& repository, const Target& target, const Work& work,
+                                  const Watch& watch) const {
+    const auto version = prepare_recovery().and_then([this] { return server::major_version(path_); });
+    if (!version) return fail(version.error());
+    // The file may be the data directory's own, of which the copy has a duplicate.
+    const bool has_own_file = files_.config_file.empty() || is_within(files_.config_file, files_.data_dir);
+    const upgrade::Copy copy{*version, {path_, files_.bin_dir, has_own_file ? "" : files_.config_file}};
+    bootstrap::HostServer server{.version = std::to_string(*version),
+                                 .name = {},
+                                 .data_dir = path_,
+                                 .bin_dir = files_.bin_dir,
+                                 .owner = owner_name(path_),
+                                 .socket_dir = work_dir_,
+                                 .passfile = {},
+                                 .superuser = {}};
+    server.superuser.set("user", server.owner);
+
+    auto postgres = upgrade::trial_invocation(copy, server);
+    auto& options = postgres.argv;
+    std::ranges::copy(upgrade::private_server_options(copy, work_dir_), std::back_inserter(options));
+    // Without hot standby, recovery accepts lower limits than the primary had.
+    options.insert(options.end(),
+                   {"--fsync=on", "--shared_buffers=256MB", "--hot_standby=off", "--autovacuum=off",
+                    "--archive_mode=on", "--archive_command=", "--archive_cleanup_command=", "--recovery_end_command=",
+                    "--recovery_min_apply_delay=0", "--restore_command=" + repository.restore_command(),
+                    work ? "--recovery_target_action=promote" : "--recovery_target_action=shutdown"});
+    if (constexpr int first_with_library = 15; *version >= first_with_library)
+        options.emplace_back("--archive_library=");
+    std::ranges::copy(target_options(target), std::back_inserter(options));
+    postgres.log_file = work_dir_ + "/server.log";
+    postgres.silence = longest_silence;
+
+    // PostgreSQL 12 is promoted at the end of the archive, even before its target.
+    const auto is_at_target = [&] { return (!target.time && !target.lsn) || has_stopped_at_target(postgres.log_file); };
+    bool is_stopping = false;
+    const auto ended = run_watched(postgres, [&]() -> Result<void> {
+        if (is_stopping) return {};
+        if (free_bytes_at(path_ + "/pg_wal") < least_free_bytes)
+            return fail("the disk of " + path_ + " is nearly full");
+        if (!accepts_connections(path_)) return watch ? watch() : Result<void>{};
+        if (!work || !is_at_target()) return fail("recovery ended before " + describe(target));
+
+        is_stopping = true;
+        return work(server).and_then([&] {
+            return bootstrap::run_program(
+                upgrade::server_program(copy, "pg_ctl", {"stop", "--no-wait", "-m", "fast", "-D", path_}));
+        });
+    });
+
+    auto is_gone = end_processes();
+    if (!ended) return fail(ended.error());
+    if (ended->ok() && (work ? is_stopping : is_at_target())) return is_gone;
+    return fail("recovery failed: " + recovery_failure(server::log_tail(postgres.log_file)),
+                "see " + postgres.log_file);
+}
+
+// Of a server whose worker was killed. They end by themselves once they miss the postmaster.
+Result<void> SideCopy::end_processes() const {
+    const SystemClock clock;
+    auto copy = files_;
+    copy.data_dir = path_;
+    for (const auto deadline = clock.now() + 30s;; std::this_thread::sleep_for(50ms)) {
+        reap_ended();
+        if (auto idle = server::refuse_if_running(copy); idle || clock.now() >= deadline) return idle;
+    }
+}
+
+Result<void> SideCopy::remove() const {
+    return end_processes().and_then([this] { return server::remove_side_copy(files_, name_); });
+}
+
+}  // namespace pgcm::backup

@@ -1,0 +1,53 @@
+#pragma once
+// A copy of the data beside the data directory: restored from the repository, and recovered by a server that only pgcm
+// can reach. That server archives nothing and runs no background workers. Each call blocks.
+#include "backup/plan.hpp"
+#include "server/data_directory/data_directory.hpp"
+
+namespace pgcm::backup {
+
+// The cause in the log of a failed recovery.
+std::string recovery_failure(const std::string& log);
+
+class SideCopy {
+  public:
+    // Whether it is beside a server of the same cluster, whose tablespaces and configuration it then respects.
+    enum class Host { node, fresh };
+
+    // `files` are those of the data directory. `work_dir` is created for the socket and the log.
+    SideCopy(server::ServerFiles files, std::string name, std::string work_dir, Host host = Host::node);
+
+    const std::string& path() const { return path_; }
+    bool exists() const;
+
+    // Error: refused, if the copy would not fit, or could not take the data directory's place.
+    Result<void> check_room(const RestorePlan& plan) const;
+    // Replaces what an earlier attempt has left.
+    Result<void> restore(Repository& repository, const RestorePlan& plan, const Watch& watch) const;
+    // Gives it this node's configuration and own files.
+    Result<void> adopt_configuration() const;
+
+    // Replays up to the target, and stops there as a standby.
+    Result<void> recover(const Repository& repository, const Target& target, const Watch& watch) const;
+    // Replays up to the target, begins a timeline that the archive does not have, and calls `work` with that server.
+    // The new WAL stays in pg_wal, to be archived if the copy is ever used.
+    using Work = std::function<Result<void>(const bootstrap::HostServer&)>;
+    Result<void> promote(const Repository& repository, const Target& target, const Work& work,
+                         const Watch& watch) const;
+
+    Result<void> remove() const;
+
+  private:
+    Tablespaces places_for(const Tablespaces& tablespaces, const std::string& stamp) const;
+    Result<void> check_tablespace_links(const Tablespaces& places) const;
+    Result<void> prepare_recovery() const;
+    Result<void> run_server(const Repository& repository, const Target& target, const Work& work,
+                            const Watch& watch) const;
+    Result<void> end_processes() const;
+
+    server::ServerFiles files_;
+    std::string name_, path_, work_dir_;
+    Host host_;
+};
+
+}  // namespace pgcm::backup

@@ -1,0 +1,76 @@
+#include "backup/wal_reader.hpp"
+
+#include "bootstrap/programs.hpp"
+#include "server/data_directory/wal_archive.hpp"
+
+namespace pgcm::backup {
+
+// "COMMIT 2026-12-27 10:44:48.922003 UTC; inval msgs", "ABORT_PREPARED 725: 2026-12-27 10:44:48.922003 UTC".
+std::optional<WallTime> WalRecord::end_of_transaction() const {
+    constexpr std::string_view pattern = "2026-12-27 10:44:48.922003";
+    const auto zone = description.find(" UTC");
+    const bool ends = description.starts_with("COMMIT") || description.starts_with("ABORT");
+    if (!ends || zone == std::string::npos || zone < pattern.size()) return std::nullopt;
+
+    auto text = description.substr(zone - pattern.size(), pattern.size());
+    text[pattern.find(' ')] = 'T';
+    return parse_time(text + "Z");
+}
+
+std::optional<WalRecord> parse_wal_record(std::string_view line) {
+    constexpr std::string_view lsn_label = " lsn: ", description_label = " desc: ";
+    const auto lsn_at = line.find(lsn_label), description_at = line.find(description_label);
+    if (!line.starts_with("rmgr: ") || lsn_at >= description_at || description_at == std::string_view::npos)
+        return std::nullopt;
+
+    const auto rest = line.substr(lsn_at + lsn_label.size());
+    const auto lsn = parse_lsn(rest.substr(0, rest.find(',')));
+    if (!lsn) return std::nullopt;
+    return WalRecord{*lsn, std::string{line.substr(description_at + description_label.size())}};
+}
+
+WalReader::~WalReader() {
+    (void)remove_tree(work_dir_);
+}
+
+Result<void> WalReader::fetch(const std::string& segment) {
+    const auto path = work_dir_ + "/" + segment;
+    if (exists(path).value_or(false)) return {};
+    const auto fetched = make_directory(work_dir_).and_then(
+        [&] { return server::run_wal_command(files_, restore_command_, segment, path, longest_silence); });
+    return fetched.map_error([&](const Error& error) {
+        return Error{error.code, "could not fetch " + segment + " from the archive: " + error.what, {}};
+    });
+}
+
+Result<std::optional<WalRecord>> WalReader::find(std::vector<std::string> segments, From from,
+                                                 const std::string& manager, const Matches& matches) {
+    std::optional<WalRecord> found;
+    const auto visit = [&](std::string_view line) {
+        auto record = parse_wal_record(line);
+        if (record && (from == From::last || !found) && matches(*record)) found = std::move(record);
+    };
+
+    for (std::size_t step = 0; step < segments.size() && !found; ++step) {
+        const auto index = from == From::first ? step : segments.size() - 1 - step;
+        // A record may end in the next segment.
+        const std::set<std::string> needed{segments[index], segments[std::min(index + 1, segments.size() - 1)]};
+        for (const auto& name : names_in(work_dir_).value_or(std::vector<std::string>{}))
+            if (!needed.contains(name)) (void)remove_file(work_dir_ + "/" + name);
+        for (const auto& name : needed)
+            if (auto fetched = fetch(name); !fetched) return fail(fetched.error());
+
+        // It fails at the end of what it can read.
+        auto waldump = bootstrap::program(
+            {server::tool(files_.bin_dir, "pg_waldump"), "--rmgr=" + manager, "--path=" + work_dir_, segments[index]});
+        const auto timeline = [&](const std::string& name) { return timeline_of_wal_file(name); };
+        if (timeline(*needed.begin()) == timeline(*needed.rbegin())) waldump.argv.push_back(*needed.rbegin());
+        waldump.environment = {{"TZ", "UTC"}};
+        waldump.timeout = longest_silence;
+        waldump.on_line = visit;
+        if (const auto ended = run_watched(waldump, {}); !ended) return fail(ended.error());
+    }
+    return found;
+}
+
+}  // namespace pgcm::backup
