@@ -53,12 +53,14 @@ class Archive(Scenario):
 
     def test_backlog_is_saved_after_a_switchover(self):
         backlog = self.fall_behind()
+        (self.standbys[0].dir / "archive-down").touch()  # or the new primary would archive it
         self.cluster.pgcm(self.primary, "switchover", "--to", self.standbys[0].name, "--yes").expect(0)
         self.cluster.replicating()
         saved, = until("the backlog is saved", lambda: saved_wal(self.primary, "unarchived"))
         self.assert_has(saved, backlog)
         shutil.rmtree(saved)
-        (self.primary.dir / "archive-down").unlink()
+        for node in (self.primary, self.standbys[0]):
+            (node.dir / "archive-down").unlink()
 
     def restore_for_a_test(self):
         """A copy of the primary that ends recovery and archives its new timeline, as a careless restore does."""

@@ -44,7 +44,7 @@ SOURCES = {
     14: CONDA,
     15: None,
     16: CONDA,
-    17: Debian("trixie", (*_NEWER, "libicu76", "libxml2")),
+    17: Debian("trixie", (*_NEWER, "libicu76", "libxml2", "pgbackrest", "libssh2-1t64")),
     18: Debian("forky", (*_NEWER, "libicu78", "libxml2-16", "liburing2", "libnuma1")),
 }
 
@@ -131,6 +131,8 @@ def _unpack_debian(fetched, root, bin_dir):
     for package in sorted(fetched.glob("*.deb")):
         _run("dpkg-deb", "-x", package, root)
     (bin_dir.parent / "lib/llvmjit.so").unlink(missing_ok=True)  # its LLVM is not here, and queries do without
+    if (root / "usr/bin/pgbackrest").exists():  # this Debian's ends at PostgreSQL 15
+        (root / "usr/bin/pgbackrest").rename(bin_dir / "pgbackrest")
     # RPATH rather than RUNPATH: libraries look there, too, and modules of the server.
     words = ["--force-rpath", "--set-rpath", f"{root / LIBRARIES}:{root / 'lib/x86_64-linux-gnu'}"]
     interpreter = root / LIBRARIES / "ld-linux-x86-64.so.2"
