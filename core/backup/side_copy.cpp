@@ -10,6 +10,7 @@
 #include "os/clock.hpp"
 #include "os/file_transfer.hpp"
 #include "output/units.hpp"
+#include "postgres/timeline_history.hpp"
 #include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/own_files.hpp"
 #include "server/data_directory/used_places.hpp"
@@ -47,6 +48,20 @@ bool has_stopped_at_target(const std::string& log_file) {
 bool accepts_connections(const std::string& data_dir) {
     const auto postmaster = server::read_postmaster_file(data_dir);
     return postmaster && *postmaster && (*postmaster)->status == "ready";
+}
+
+// pg_rewind would otherwise take the wrong fork for a node that was down (FACTS.md 64). No archiver has seen the file.
+Result<void> correct_newest_history(const std::string& data_dir) {
+    const auto names = names_in(data_dir + "/pg_wal");
+    if (!names) return fail(names.error());
+    std::string newest;
+    for (const auto& name : *names)
+        if (name.ends_with(".history")) newest = std::max(newest, name);
+
+    const auto path = data_dir + "/pg_wal/" + newest;
+    return read_file(path).and_then([&](const std::optional<std::string>& history) {
+        return write_file(path, postgres::without_unreached_timelines(history.value_or("")));
+    });
 }
 
 }  // namespace
@@ -165,7 +180,7 @@ Result<void> SideCopy::recover(const Repository& repository, const Target& targe
 
 Result<void> SideCopy::promote(const Repository& repository, const Target& target, const Work& work,
                                const Watch& watch) const {
-    return run_server(repository, target, work, watch);
+    return run_server(repository, target, work, watch).and_then([this] { return correct_newest_history(path_); });
 }
 
 Result<void> SideCopy::run_server(const Repository& repository, const Target& target, const Work& work,

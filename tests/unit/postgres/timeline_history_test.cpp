@@ -12,5 +12,16 @@ TEST(TimelineHistory, LinesOfTheFile) {
     EXPECT_TRUE(read_history("").empty());
 }
 
+TEST(TimelineHistory, ARecoveryThatEndedBeforeItsTargetTimelineBegan) {
+    const std::string file =
+        "1\t0/50698B8\tfirst\n\n2\t0/B000060\tsecond\n\n3\t0/C000000\tthird\n\n"
+        "4\t0/A000210\tbefore 2026\n\n5\t0/A000210\tat once\n";
+    const std::vector<TimelineSwitch> expected = {
+        {Timeline{1}, Lsn{0x50698B8}}, {Timeline{2}, Lsn{0xA000210}}, {Timeline{5}, Lsn{0xA000210}}};
+    EXPECT_EQ(read_history(file), expected);
+    EXPECT_EQ(without_unreached_timelines(file),
+              "1\t0/50698B8\tfirst\n2\t0/A000210\tbefore 2026\n5\t0/A000210\tat once\n");
+}
+
 }  // namespace
 }  // namespace pgcm::postgres
