@@ -28,6 +28,8 @@ std::vector<std::string> work_items_of(int pid);
 
 // The possibly truncated name of its program, also where the path is hidden. Empty: unknown.
 std::string process_name(int pid);
+// No process has it, not even a hidden one.
+bool is_unused_pid(int pid);
 
 struct ProcessLink {
     int pid = 0, parent = 0;

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <sstream>
@@ -60,6 +62,10 @@ std::vector<std::string> work_items_of(int pid) {
 std::string process_name(int pid) {
     const auto text = read_proc_file(pid, "comm");
     return text.substr(0, text.find('\n'));
+}
+
+bool is_unused_pid(int pid) {
+    return ::kill(pid, 0) != 0 && errno == ESRCH;
 }
 
 std::vector<ProcessLink> all_processes() {

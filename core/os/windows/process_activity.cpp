@@ -39,6 +39,10 @@ std::string process_name(int pid) {
     return name;
 }
 
+bool is_unused_pid(int pid) {
+    return process_name(pid).empty();
+}
+
 std::vector<ProcessLink> all_processes() {
     std::vector<ProcessLink> links;
     each_process([&](const PROCESSENTRY32& process) {

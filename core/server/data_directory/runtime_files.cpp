@@ -37,7 +37,7 @@ std::vector<std::string> socket_directories(const std::string& setting) {
 // A PostgreSQL that is hidden from us, or has an unusual name, may be running on this data directory unnoticed.
 bool is_reused_pid(int pid, const ServedDirectory& directory) {
     const auto name = process_name(pid);
-    if (name.empty()) return false;  // PostgreSQL itself ignores a pid that does not exist
+    if (name.empty()) return false;
 
     const bool may_be_postgres = name.find("postgres") != name.npos || name.find("postmaster") != name.npos;
     if (!may_be_postgres) return true;
@@ -52,7 +52,8 @@ bool is_stale_lock(const std::string& text, LockOf kind, const ServedDirectory& 
     std::getline(lines, first_line);
     std::getline(lines, data_dir);
     const auto pid = static_cast<int>(std::labs(std::strtol(first_line.c_str(), nullptr, 10)));
-    if (pid == 0 || is_zombie(pid)) return true;
+    // PostgreSQL ignores an unused pid too, but after a boot the next process may get it just before that check.
+    if (pid == 0 || is_zombie(pid) || is_unused_pid(pid)) return true;
 
     // Another server may rightly hold the socket.
     const bool ours = kind == LockOf::data_directory || real_place(data_dir) == directory.path;

@@ -71,6 +71,13 @@ TEST_F(DataDirectoryTest, ALivingProcessOfThatNumberIsNoPostmaster) {
     EXPECT_EQ((*file)->started, 1700000000);
 }
 
+TEST_F(DataDirectoryTest, RemovesALockFileWhosePidTheNextProcessCouldGet) {
+    constexpr int above_pid_max = 5'000'000;
+    put(in("postmaster.pid"), std::to_string(above_pid_max) + "\n" + place.data_dir + "\n1700000000\n");
+    ASSERT_TRUE(prepare_start(place));
+    EXPECT_FALSE(there(in("postmaster.pid")));
+}
+
 TEST_F(DataDirectoryTest, ReadsAPostmasterFileThatIsHalfWritten) {
     put(in("postmaster.pid"), "");
     EXPECT_FALSE(*read_postmaster_file(place.data_dir));
