@@ -6,26 +6,16 @@
 #include "backup/backup_worker.hpp"
 #include "config/load.hpp"
 #include "node/backup_status.hpp"
-#include "node/local_node.hpp"
+#include "node/blocking_server.hpp"
 #include "node/recovery.hpp"
 #include "node/state_store.hpp"
 #include "node/workers.hpp"
 #include "os/blocking.hpp"
-#include "os/clock.hpp"
 #include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/used_places.hpp"
 
 namespace pgcm::backup {
 namespace {
-
-// Runs an operation of the agent's on the local server.
-template <class Operation>
-auto on_local_server(const config::Config& config, Operation operation) {
-    const SystemClock clock;
-    postgres::Resolver resolver;
-    node::LocalNode node{config, clock, false, {}};
-    return block_on(operation(node.site(resolver).server));
-}
 
 Result<void> update_kept_marker(const config::Config& config) {
     const auto marker = node::restore_kept_marker(config.state_dir);
@@ -83,14 +73,14 @@ bool RestoreHost::is_running() const {
 
 Result<void> RestoreHost::stop() const {
     if (!is_running()) return {};
-    return on_local_server(config_, [this](server::LocalServer& server) {
+    return node::on_server(config_, [this](server::LocalServer& server) {
         return server.stop(server::StopMode::clean, config_.command_timeout);
     });
 }
 
 Result<void> RestoreHost::start(bool as_is) const {
     if (is_running()) return {};
-    return on_local_server(config_,
+    return node::on_server(config_,
                            [&](server::LocalServer& server) { return server.start(as_is, config_.command_timeout); })
         .map([](int) {});
 }
@@ -106,7 +96,7 @@ Result<void> RestoreHost::hold_agent() {
 Result<void> RestoreHost::swap() const {
     auto done = server::swap_side_copies(node::server_files(config_), record_.incoming, record_.outgoing);
     if (done)
-        done = on_local_server(config_, [](server::LocalServer& server) { return server.data().remove_operation(); });
+        done = node::on_server(config_, [](server::LocalServer& server) { return server.data().remove_operation(); });
     return done.and_then([this] { return update_kept_marker(config_); });
 }
 

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <thread>
 
-#include "node/local_node.hpp"
+#include "node/blocking_server.hpp"
 #include "node/state_store.hpp"
 #include "node/workers.hpp"
 #include "operation/blocking_cluster.hpp"
@@ -21,15 +21,6 @@ namespace pgcm::upgrade {
 namespace {
 
 namespace asio = boost::asio;
-
-// Runs an operation of the agent's on the server of that configuration.
-template <class Operation>
-auto on_server(const config::Config& config, Operation operation) {
-    const SystemClock clock;
-    postgres::Resolver resolver;
-    node::LocalNode node{config, clock, false, {}};
-    return block_on(operation(node.site(resolver).server));
-}
 
 std::string debian_log_of(const Copy& copy) {
     const auto name = debian_name_of(copy);
@@ -132,8 +123,8 @@ bool UpgradeHost::is_standby(const Copy& copy) const {
 
 Result<void> UpgradeHost::stop(const Copy& copy, server::StopMode mode) const {
     if (!is_running(copy)) return {};
-    return on_server(config_of(copy),
-                     [&](server::LocalServer& server) { return server.stop(mode, config_.command_timeout); });
+    return node::on_server(config_of(copy),
+                           [&](server::LocalServer& server) { return server.stop(mode, config_.command_timeout); });
 }
 
 Result<void> UpgradeHost::start(bool as_is) const {
@@ -142,8 +133,8 @@ Result<void> UpgradeHost::start(bool as_is) const {
         return fail(ErrorCode::refused, "the old copy shares its files with the new one, and must not start");
     if (auto enabled = enable_old_copy(); !enabled) return enabled;
 
-    const auto pid =
-        on_server(config_, [&](server::LocalServer& server) { return server.start(as_is, config_.command_timeout); });
+    const auto pid = node::on_server(
+        config_, [&](server::LocalServer& server) { return server.start(as_is, config_.command_timeout); });
     return pid.map([](int) {});
 }
 
@@ -228,7 +219,7 @@ Result<void> UpgradeHost::select(const Copy& copy) {
 }
 
 Result<void> UpgradeHost::forget_rejoin() const {
-    return on_server(config_, [](server::LocalServer& server) { return server.data().remove_operation(); });
+    return node::on_server(config_, [](server::LocalServer& server) { return server.data().remove_operation(); });
 }
 
 Result<std::string> UpgradeHost::remove_unused_copy() const {
