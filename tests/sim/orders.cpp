@@ -148,7 +148,7 @@ std::optional<Pause> World::pause_shown_to(int number) const {
     };
     if (server(number).state == ServerState::up) return shown(server(number));
     for (int i = 0; i < nodes(); ++i)
-        if (server(i).state == ServerState::up && linked(number, i) && linked(i, number))
+        if (server(i).state == ServerState::up && reaches(number, i))
             if (auto pause = shown(server(i))) return pause;
     return agents[static_cast<std::size_t>(number)]->disk.state.pause;
 }
@@ -157,10 +157,8 @@ std::optional<Pause> World::pause_shown_to(int number) const {
 void World::resume(int number) {
     if (!host(number).on || host(number).paused > 0) return;
     int serving = -1;
-    for (int i = 0; i < nodes(); ++i) {
-        const bool seen = linked(number, i) && linked(i, number) && host(i).on && host(i).paused == 0;
-        if (seen && may_connect(number, i) && server(i).writable()) serving = serving < 0 ? i : -2;
-    }
+    for (int i = 0; i < nodes(); ++i)
+        if (reaches(number, i) && server(i).writable()) serving = serving < 0 ? i : -2;
     if (serving < -1) return;  // refused
     if (serving >= 0) {
         const auto* order = order_at(server(serving), FaultKind::pause_cluster);
