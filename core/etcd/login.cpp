@@ -1,13 +1,13 @@
 #include "etcd/login.hpp"
 
+#include <algorithm>
+
 namespace pgcm::etcd {
 namespace {
 
 constexpr milliseconds between_denied_logins = 3s;
 // An etcd that is only overloaded must not get a login for each timeout.
 constexpr milliseconds between_doubts = 15s;
-// Then its member may be frozen, and another one is tried too.
-constexpr milliseconds longest_exclusive_login = 2s;
 
 }  // namespace
 
@@ -38,7 +38,10 @@ void SharedLogin::doubt(BootTime now) {
 bool SharedLogin::begin(const Connection& member, BootTime now) {
     const std::lock_guard lock(mutex_);
     if (in_progress_ == &member) return true;
-    if (in_progress_ != nullptr && now - begun_at_ < longest_exclusive_login) return false;
+    if (in_progress_ != nullptr) {
+        if (now - begun_at_ < patience_) return false;
+        patience_ = std::min(patience_ * 2, most_patience);
+    }
 
     in_progress_ = &member;
     begun_at_ = now;
@@ -50,6 +53,7 @@ void SharedLogin::succeed(const Connection& member, std::string token) {
         const std::lock_guard lock(mutex_);
         token_ = std::move(token);
         denial_.reset();
+        patience_ = std::max(patience_ / 2, least_patience);
     }
     abandon(member);
 }

@@ -29,10 +29,15 @@ class SharedLogin {
     void abandon(const Connection& member);
 
   private:
+    static constexpr milliseconds least_patience = 2s, most_patience = 16s;
+
     mutable std::mutex mutex_;
     std::string token_;
     const Connection* in_progress_ = nullptr;
     BootTime begun_at_;
+    // After this time the member may be frozen, and another one is tried too. It may also be busy with logins, so the
+    // time doubles with each one that is overtaken.
+    milliseconds patience_ = least_patience;
     std::optional<Failure> denial_;
     BootTime denied_at_;
     std::optional<BootTime> doubted_at_;
