@@ -147,7 +147,7 @@ class RestoreCommand {
         return agents_.open(nodes_);
     }
 
-    // Rule 1. A node that is not restored must find no majority, now or later.
+    // Rule 1. A node that is not restored must find no majority, now or later. Rule 7 needs strict mode.
     Result<void> find_participants() {
         if (auto found = find_nodes(); !found || absent_.empty()) return found;
 
@@ -155,12 +155,13 @@ class RestoreCommand {
         const auto voters = policy.voter_names();
         const auto others = std::ranges::count_if(
             voters, [this](const NodeName& name) { return std::ranges::count(nodes_, name) == 0; });
-        if (policy.quorum == Quorum::majority && others < majority_of(voters.size())) return {};
-        return fail(
-            ErrorCode::refused,
-            fmt::format("the server or the agent of {} is not running, and it could be elected with its old data",
-                        fmt::join(absent_, ", ")),
-            "start it, or remove it with `pgcm remove`");
+        const bool is_outvoted = policy.quorum == Quorum::majority && others < majority_of(voters.size());
+        if (is_outvoted && policy.sync_strict) return {};
+        return fail(ErrorCode::refused,
+                    fmt::format("the server or the agent of {} is not running, and it could be elected {}",
+                                fmt::join(absent_, ", "),
+                                is_outvoted ? "beside the restored primary, which is not strict" : "with its old data"),
+                    "start it, or remove it with `pgcm remove`");
     }
 
     Result<Kept> read_kept() {
@@ -218,7 +219,10 @@ class RestoreCommand {
         record.operation = operation;
 
         if (!absent_.empty())
-            text += fmt::format("\nNot running, and rewound or cloned after its return: {}.", fmt::join(absent_, ", "));
+            text += fmt::format(
+                "\nNot restored, because its server or its agent is down: {}. Until its agent has rewound or cloned "
+                "it, its server can show the discarded data.",
+                fmt::join(absent_, ", "));
         // Each agent serves one client, and the coordinator needs the others.
         for (const auto& node : nodes_) agents_.close(node);
         if (auto agreed = options_.agree(text); !agreed) return fail(agreed.error());

@@ -37,6 +37,8 @@ class BackedUp(Restoring, DefaultCluster):
     def set_up_backups(self, *words):
         output = self.pgcm(self.cluster["p1"], "backup", "setup", "--yes", *self.repository_flags(), *words).expect(0)
         self.primary = self.cluster.healthy()
+        self.standbys = [node for node in self.cluster if node is not self.primary]
+        self.await_window()
         return output
 
     def need_backups(self):
@@ -252,6 +254,16 @@ class Restore(BackedUp):
         self.assertEqual(self.kept(standby), [])
         self.assertIs(self.cluster.healthy(), self.primary)
 
+    def test_6_without_strict_all_nodes_take_part(self):
+        self.pgcm(self.primary, "config", "set", "cluster.durability=relaxed").expect(0)
+        self.cluster.healthy()
+        target = self.write("relaxed")
+        absent = self.standbys[0]
+        self.cluster.lose_host(absent)
+        self.assertIn("not strict", self.pgcm(self.primary, "restore", "--yes", "--to", target).expect(5).err)
+        self.assertIs(self.bring_back(absent), self.primary)
+        self.assertEqual([self.kept(node) for node in self.cluster], [[]] * 3)
+
 
 class AsynchronousArchiving(BackedUp):
     def repository_flags(self):
@@ -266,10 +278,10 @@ class AsynchronousArchiving(BackedUp):
 
     def test_a_restore_to_before_a_failover(self):
         self.set_up_backups()
-        target = self.write("kept")
+        target, timeline = self.write("kept"), self.primary.timeline()
+        self.write("discarded")  # recovery stops in the segment before the failover's, and has read ahead into that
         os.kill(self.primary.value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'archiver'"), signal.SIGSTOP)
         segment = self.primary.value("SELECT pg_walfile_name(pg_switch_wal() - 1)")
-        self.write("discarded")
         old = self.fail_over()
         until("the successor archives it", lambda: list((self.cluster.dir / "repository").glob(f"**/{segment}-*[!p]")))
         self.bring_back(old)
@@ -278,6 +290,8 @@ class AsynchronousArchiving(BackedUp):
         self.restore("--to", target)
         self.assert_notes(["kept"])
         self.assertEqual(self.rejoins_by_commands(), earlier)
+        history = (self.cluster.primary().data / f"pg_wal/{timeline + 2:08X}.history").read_text()
+        self.assertEqual(history.splitlines()[-1].split()[0], str(timeline), history)
 
 
 class Layouts(BackedUp):
@@ -319,22 +333,23 @@ class Layouts(BackedUp):
 
     def test_3_tablespaces(self):
         before = self.write("before the tablespace")
+        early = self.notes_on(self.primary)
         self.primary.sql(f"CREATE TABLESPACE fast LOCATION '{self.directory('fast')}'")
         self.primary.sql("ALTER TABLE notes SET TABLESPACE fast")
         after = self.write("in the tablespace")
         self.assert_refused(5, "would create a tablespace", "restore", "--yes", "--to", after)
 
         self.pgcm(self.primary, "backup", "now").expect(0)
-        until("the backup's second is over", lambda: self.primary.value(
-            f"SELECT now() > '{self.backups()['backups'][-1]['ended']}'"))
+        self.await_window()
         later = self.write("after the backup")
         self.write("discarded")
-        for words, notes in ((["--to", later], 4), (["--to", before], 2), (["--undo"], 5)):
+        everything = [*early, "in the tablespace", "after the backup", "discarded"]
+        for words, notes in ((["--to", later], everything[:-1]), (["--to", before], early), (["--undo"], everything)):
             self.pgcm(self.primary, "restore", "--yes", *words).expect(0)
-            self.assertEqual(len(self.notes_on(self.settle())), notes, words)
+            self.assertEqual(self.notes_on(self.settle()), notes, words)
         self.pgcm(self.primary, "restore", "--yes", "--finish").expect(0)
         self.assertEqual([path.name[:3] for path in (self.cluster.dir / "fast").iterdir()], ["PG_"])
-        self.assertEqual(len(self.notes_on(self.primary)), 5)
+        self.assertEqual(self.notes_on(self.primary), everything)
 
 
 class SiteProgram(BackedUp):

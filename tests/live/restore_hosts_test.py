@@ -49,6 +49,7 @@ class Hosts(Restoring, Scenario):
         cluster["p1"].shell("install -d -o postgres /srv/backup").expect(0)
         self.pgcm(cluster["p1"], "backup", "setup", "--yes", "--repository", "/srv/backup").expect(0)
         cluster.healthy()
+        self.await_window()
         return cluster
 
     @staticmethod

@@ -31,6 +31,12 @@ class Restoring:
         self.settle()
         return output
 
+    def await_window(self):
+        """pgBackRest tells the end of a backup in whole seconds, so its window begins up to a second later."""
+        primary = self.cluster.primary()
+        for backup in self.backups(primary)["backups"]:
+            until("the backup's second is over", lambda: primary.value(f"SELECT now() > '{backup['ended']}'"))
+
     def backups(self, node=None):
         return json.loads(self.pgcm(node or self.cluster["p1"], "backup", "list", "--json").expect(0).out)
 
