@@ -3,6 +3,7 @@
 import signal
 import time
 
+from etcd import Etcd as EtcdMembers
 from etcd_cluster import LocalEtcdCluster
 from local_cluster import LocalCluster
 from processes import signal_all
@@ -222,6 +223,19 @@ class Administration(WithWitness):
         self.cluster.forget(third)
         self.pgcm("remove", third.name, "--yes").expect(0)
         self.cluster.healthy()
+        self.cluster.lose_host(self.primary)
+        self.writer.wait_rows(20, self.standby)
+        self.cluster.start_agents(self.primary)
+        self.assert_recovers()
+
+    def test_5_from_the_witness_to_etcd(self):
+        etcd = EtcdMembers.on_loopback(self.cluster.subnet)
+        self.addClassCleanup(etcd.remove)
+        self.pgcm("config", "set", f"lease.etcd={etcd.urls}").expect(0)
+        self.pgcm("witness", "remove", "w", "--yes").expect(0)
+        self.cluster.healthy()
+        self.assertEqual(etcd.sync_record()[STATE], "in_sync")
+
         self.cluster.lose_host(self.primary)
         self.writer.wait_rows(20, self.standby)
         self.cluster.start_agents(self.primary)
