@@ -88,7 +88,9 @@ bool World::is_recorded_in_sync() const {
     // An interrupted change may have left one node with other rules, under which it takes no record. Its version
     // may have been lost with a rewound catalog, and be only on the agents' disks.
     const auto is_adaptive = [&](int node) {
-        return policy_of(setting, node, agents[static_cast<std::size_t>(node)]->disk.members).sync_adaptive;
+        const auto& own = agents[static_cast<std::size_t>(node)]->disk.members;
+        const auto stored = newest_members();
+        return policy_of(setting, node, own.edition > stored.edition ? own : stored).sync_adaptive;
     };
     if (!is_adaptive(0) || !is_adaptive(1) || std::ranges::any_of(hosts, &Host::lost)) return true;
     return sync_record().value_or(SyncRecord{}).state == SyncState::in_sync;
