@@ -8,10 +8,14 @@
 
 namespace pgcm::sim {
 
+static bool can_run_status(World& world, int node) {
+    return world.host(node).on && world.host(node).paused == 0;
+}
+
 // What `pgcm status` would say on some host that runs.
 static failover::LossOutlook ask_status(World& world, int lost) {
     int node = world.dice.below(world.nodes());
-    while (!world.host(node).on || world.host(node).paused > 0) node = (node + 1) % world.nodes();
+    while (!can_run_status(world, node)) node = (node + 1) % world.nodes();
     world.note("status runs on " + name_of_host(node));
     return failover::outlook_without(node_name(lost), look_around(world, node, world.first_list),
                                      policy_of(world.setting, node, world.first_list));
@@ -21,6 +25,10 @@ void World::check_guarantee() {
     const Time lost_at = scenario.heals_at;
     while (schedule.step(lost_at)) {
     }
+
+    bool has_status = false;
+    for (int i = 0; i < nodes(); ++i) has_status = has_status || can_run_status(*this, i);
+    if (!has_status) return note("no guarantee: no node's host runs");
 
     const int lost = setting.loses == the_primary ? primary_now() : *setting.loses;
     const auto outlook = ask_status(*this, lost);
