@@ -94,6 +94,9 @@ TEST_F(StandbyOfTwo, ForgetsAPromotionThatNeverCameOnceTheRecordIsLost) {
     EXPECT_TRUE(is_bound(77));
     EXPECT_TRUE(is_bound(0));
     EXPECT_TRUE(is_bound(76, Timeline{1}));
+    policy.sync_adaptive = false;
+    EXPECT_TRUE(is_bound(76));
+    policy.sync_adaptive = true;
 
     b().wal_receiver->status = "starting";
     EXPECT_TRUE(is_bound(76));

@@ -189,6 +189,17 @@ TEST_F(RecordExchange, AnyOtherActionEndsAProofAndItsFailures) {
     EXPECT_FALSE(agent->failures().contains("verify_sync"));
 }
 
+TEST_F(RecordExchange, OnlyNewNamesEndTheFailuresOfAProof) {
+    know(record(out_of_sync));
+    begin();
+    show(record(out_of_sync));
+    ASSERT_TRUE(begins(ActionKind::verify_sync));
+    end_action(Error{ErrorCode::timeout, "it has not caught up", {}});
+
+    learn(ActionEnded{{ActionKind::mark, a().node, {}}, {}});
+    EXPECT_TRUE(agent->failures().contains("verify_sync"));
+}
+
 TEST_F(RecordExchange, WritesNothingOnAProbeFromBeforeTheLastAction) {
     know(record(out_of_sync));
     begin();
