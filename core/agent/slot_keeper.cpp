@@ -7,6 +7,8 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
+#include "agent/patroni_slots.hpp"
+
 namespace pgcm::agent {
 
 namespace asio = boost::asio;
@@ -36,7 +38,8 @@ bool is_creation(const SlotStep& step) {
 // Each statement checks again that the slot is idle, and returns a row if it has changed something.
 std::string slot_step_sql(const SlotStep& step) {
     const auto name = postgres::Session::quote_literal(step.slot);
-    const auto idle = "slot_type = 'physical' AND NOT active AND slot_name = " + name;
+    const auto idle = fmt::format("slot_type = '{}' AND NOT active AND slot_name = {}",
+                                  step.kind == SlotStepKind::drop_logical ? "logical" : "physical", name);
     auto drop = "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE " + idle;
     switch (step.kind) {
         case SlotStepKind::create:
@@ -48,6 +51,7 @@ std::string slot_step_sql(const SlotStep& step) {
                 "WITH dropped AS MATERIALIZED ({}) SELECT pg_create_physical_replication_slot({}, true) FROM dropped",
                 drop, name);
         case SlotStepKind::drop:
+        case SlotStepKind::drop_logical:
         case SlotStepKind::expire: return drop;
         case SlotStepKind::advance:
         case SlotStepKind::advance_to_restartpoint: break;
@@ -97,8 +101,13 @@ SlotLedger parse_slot_ledger(const std::string& document) try {
 SlotKeeper::SlotKeeper(const config::Config& config, const Clock& clock, node::DiskWriter& disk,
                        node::LoopPoster::Post post, node::Log& log)
     : config_(config), clock_(clock), disk_(disk), post_(std::move(post)), log_(log) {
-    disk_.submit([this, path = slot_ledger_path(config_), post = post_] {
-        post([this, ledger = parse_slot_ledger(node::read_file(path).value_or(""))] { ledger_ = stored_ = ledger; });
+    disk_.submit([this, path = slot_ledger_path(config_), data_dir = config_.server.data_dir, post = post_] {
+        const auto stored = parse_slot_ledger(node::read_file(path).value_or(""));
+        const auto ledger = with_patroni_slots(stored, read_newer_patroni_settings(data_dir, path).value_or(""));
+        post([this, stored, ledger] {
+            stored_ = stored;
+            ledger_ = ledger;
+        });
     });
 }
 

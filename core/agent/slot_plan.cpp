@@ -42,6 +42,7 @@ class SlotPlanner {
 
     SlotPlan run(const SlotLedger& before) {
         for (const auto& slot : local_.slots) {
+            if (!slot.physical && before.contains(slot.name)) drop_logical_copy(slot, before.at(slot.name));
             if (!is_permanent_physical(slot)) continue;
             plan_.ledger[slot.name] = history_of(slot, before);
             if (primary_ == nullptr || slot.active) continue;
@@ -55,6 +56,17 @@ class SlotPlanner {
     }
 
   private:
+    // Only a session in its database could advance it. After a failover it would repeat all changes since the takeover.
+    void drop_logical_copy(const Slot& slot, const SlotHistory& history) {
+        const bool is_synchronized = std::ranges::count(local_.failover_slots, slot.name, &FailoverSlot::name) > 0;
+        if (history.origin != SlotOrigin::copy || local_.role != Role::standby || slot.active || is_synchronized)
+            return;
+
+        plan_.ledger[slot.name] = history;
+        if (primary_ != nullptr && std::ranges::count(primary_->slots, slot.name, &Slot::name) > 0)
+            add(SlotStepKind::drop_logical, slot.name);
+    }
+
     SlotHistory history_of(const Slot& slot, const SlotLedger& before) const {
         using enum SlotOrigin;
         if (members_.contains(slot.name)) return {member};

@@ -22,7 +22,7 @@ struct SlotHistory {
     bool operator==(const SlotHistory&) const = default;
 };
 
-// The permanent physical slots of the local server, and those about to be created, by name.
+// The permanent physical slots of the local server, those about to be created, and Patroni's logical copies, by name.
 using SlotLedger = std::map<std::string, SlotHistory>;
 
 enum class SlotStepKind {
@@ -32,6 +32,7 @@ enum class SlotStepKind {
     advance_to_restartpoint,  // but not past `to`
     recreate,
     drop,
+    drop_logical,
     expire,  // drop after a grace period: a switchover, an election and a join create slots before they use them
 };
 

@@ -5,6 +5,7 @@
 
 #include <array>
 
+#include "agent/patroni_slots.hpp"
 #include "agent/slot_keeper.hpp"
 #include "model/slot_copies.hpp"
 
@@ -54,7 +55,8 @@ class SlotPlanTest : public testing::Test {
     Observation& c() { return view.nodes.at(2); }
 
     std::string steps(SlotChanges allowed = SlotChanges::all) {
-        constexpr std::array kinds{"create", "unreserved", "advance", "restartpoint", "recreate", "drop", "expire"};
+        constexpr std::array kinds{"create",   "unreserved", "advance",      "restartpoint",
+                                   "recreate", "drop",       "drop_logical", "expire"};
         const auto plan = plan_slots(view, policy, ledger, allowed);
         ledger = plan.ledger;
         std::string text;
@@ -83,6 +85,43 @@ class SlotPlanTest : public testing::Test {
     Policy policy;
     SlotLedger ledger;
 };
+
+TEST_F(SlotPlanTest, advances_the_physical_copies_that_patroni_has_left) {
+    a().slots.push_back(active_slot("barman", 9));
+    b().slots.push_back(idle_slot("barman", 2));
+    EXPECT_EQ(steps(), "");
+
+    for (const auto* other : {"", "[1]", R"({"slots": 3})", R"({"slots": {"absent": null}})"}) {
+        ledger = with_patroni_slots(ledger, other);
+        EXPECT_EQ(steps(), "") << other;
+    }
+    ledger = with_patroni_slots(ledger, R"({"slots": {"barman": {"type": "physical"}}})");
+    EXPECT_EQ(steps(), "advance barman 9");
+}
+
+TEST_F(SlotPlanTest, drops_a_logical_copy_of_patroni_only_while_the_primary_has_the_original) {
+    const Slot feed{"feed", false, false, in_segment(2), {}, "reserved"};
+    b().slots.push_back(feed);
+    a().slots.push_back(feed);
+    EXPECT_EQ(steps(), "") << "it may be the site's own";
+
+    const auto named = with_patroni_slots(ledger, R"({"slots": {"feed": {"type": "logical"}}})");
+    ledger = named;
+    a().slots.pop_back();
+    EXPECT_EQ(steps(), "");
+    a().slots.push_back(feed);
+    EXPECT_EQ(steps(SlotChanges::advance), "");
+    EXPECT_EQ(steps(), "drop_logical feed");
+
+    b().failover_slots.push_back({"feed", true, true});
+    EXPECT_EQ(steps(), "") << "PostgreSQL advances it";
+    b().failover_slots.clear();
+    ledger = named;
+    slot_of(b(), "feed").active = true;
+    EXPECT_EQ(steps(), "");
+    slot_of(b(), "feed").active = false;
+    EXPECT_EQ(steps(), "") << "a consumer has used it here";
+}
 
 TEST_F(SlotPlanTest, a_standby_gets_a_slot_for_each_other_node) {
     EXPECT_EQ(steps(), "");
