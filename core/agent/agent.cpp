@@ -203,6 +203,8 @@ void Agent::publish(const failover::Turn& turn) {
     result.verdict = failover::verdict(result.view, result.alerts);
     auto snapshot = seen(result, failover_.state(), config_.policy, around_.turns);
     snapshot.reads = !config_.local || config_.find(*config_.local)->takes_readers();
+    for (const auto& node : config_.nodes)
+        if (!node.tags.empty()) snapshot.tags[node.name] = parse_tags(node.tags).value_or(Tags{});
     snapshot.policy = shared_policy_;
     has_published_ = has_published_ || !awaits_lease_after_reload(turn.view);
     if (has_published_) around_.publisher.publish(std::move(snapshot));

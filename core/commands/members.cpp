@@ -255,7 +255,9 @@ class MembersCommand {
                     .drops_slot = request_.removes && !config_.server.slot.empty(),
                     .timeout = config_.command_timeout,
                     .tests_logins = has_new_witness() || has_new_etcd()};
-        if (target_.durability == config::Durability::adaptive)
+        const bool has_tags = std::ranges::any_of(target_.nodes, [](const auto& node) { return !node.tags.empty(); });
+        if (has_tags) planned_.needs_upgraded_agents = true;
+        if (target_.durability == config::Durability::adaptive || has_tags)
             planned_.least_protocol = failover::protocol_with_adaptive;
         change_.emplace(planned_);
         return {};

@@ -24,6 +24,7 @@ struct Node {
     bool reads = true;          // load balancers may send it readers
     std::string slot{};         // its replication slot; empty: by the pattern postgres.slot
     std::string maintenance{};  // who paused the node, and why; empty: it is not in maintenance
+    std::string tags{};         // "dc=a,rack=2"; see model/tags.hpp
     bool takes_readers() const { return reads && maintenance.empty(); }
     // It never leads, and no commit waits for it.
     bool is_copy() const { return !votes || !follows.empty() || delay > milliseconds{0}; }

@@ -31,6 +31,7 @@ void list_members(Keys& keys, Config& config) {
         keys.flag("reads", node.reads);
         keys.rare_text("slot", node.slot);
         keys.rare_text("maintenance", node.maintenance);
+        keys.rare_text("tags", node.tags);
     }
     config.witnesses.resize(keys.count("witness", config.witnesses.size()));
     for (std::size_t i = 0; i < config.witnesses.size(); ++i) {

@@ -10,6 +10,7 @@
 
 #include "config/etcd.hpp"
 #include "config/values.hpp"
+#include "model/tags.hpp"
 #include "postgres/lock_keys.hpp"
 
 namespace pgcm::config {
@@ -187,6 +188,9 @@ void validate_members(Reader& reader, Config& config, const HostIdentity& around
         if (const auto& local = config.nodes[i].local_conninfo)
             validate_conninfo(reader, "node.local_conninfo", *local, i);
         settle_slot(reader, config, i);
+        if (!parse_tags(config.nodes[i].tags))
+            reader.fail("node.tags", "must be KEY=VALUE pairs with commas between them, and each key once",
+                        "for example: tags = \"dc=a,rack=2\"", i);
         for (std::size_t other = 0; other < i; ++other) validate_pair(reader, config, other, i);
         validate_copy(reader, config, i);
     }

@@ -16,6 +16,9 @@ namespace {
 using boost::algorithm::iequals;
 using output::Json;
 
+// Tools such as check_patroni choose by it how to read the documents.
+constexpr std::string_view patroni_api_version = "4.0.0";
+
 // --- parameters
 
 std::string decoded(std::string_view text) {
@@ -88,6 +91,10 @@ constexpr auto role_checks = std::to_array<RoleCheck>({
     {"/standby-leader", false, ""},  // pgcm has no clusters that follow another cluster
 });
 
+Tags tags_of(const TurnSnapshot& seen, const NodeName& node) {
+    return seen.tags.contains(node) ? seen.tags.at(node) : Tags{};
+}
+
 int status_of(bool well) {
     return well ? 200 : 503;
 }
@@ -120,6 +127,19 @@ int readiness(std::string_view target, const LocalStatus& node) {
     const auto most = node.fresh() ? node.snapshot()->seen().max_lag_bytes : std::nullopt;
     const int status = near_enough(target, most, node, mode == "write");
     return status != 200 ? status : status_of(node.is_standby());
+}
+
+// Patroni compares each ?tag_KEY=VALUE with the tags of the node.
+bool has_wanted_tags(std::string_view target, const LocalStatus& local_status) {
+    constexpr std::string_view prefix = "tag_";
+    const auto& seen = local_status.snapshot()->seen();
+    const auto tags = seen.view.local ? tags_of(seen, *seen.view.local) : Tags{};
+    const auto differs = [&](const std::string& name) {
+        if (!name.starts_with(prefix)) return false;
+        const auto tag = tags.find(name.substr(prefix.size()));
+        return tag == tags.end() || parameter(target, name) != tag->second;
+    };
+    return !first(target, differs);
 }
 
 // --- documents
@@ -167,16 +187,26 @@ const TurnSnapshot* told(const LocalStatus& local_status) {
     return local_status.fresh() ? &local_status.snapshot()->seen() : nullptr;
 }
 
-Json member(const LocalStatus& local_status, const View& view, const output::StatusRow& row) {
-    const auto& node = *view.find(row.name);
+// The local node was probed through its socket, which is of no use to others.
+Address public_address(const TurnSnapshot& seen, const Observation& node) {
+    const auto* configured = seen.policy ? seen.policy->find(node.node) : nullptr;
+    const bool is_known = seen.view.local == node.node && configured != nullptr && !configured->addresses.empty();
+    return is_known ? configured->addresses.front() : Address{node.host, node.port};
+}
+
+Json member(const LocalStatus& local_status, const TurnSnapshot& seen, const output::StatusRow& row) {
+    const auto& node = *seen.view.find(row.name);
     std::string_view role = row.sync == "sync" ? "sync_standby" : row.sync == "quorum" ? "quorum_standby" : "replica";
     if (row.role == Role::primary) role = !row.local || local_status.leads() ? "leader" : "replica";
     Json out{{"name", row.name.str()}, {"role", role}};
     out["state"] = row.role == Role::standby && row.summary.streaming ? "streaming" : state_of(node);
-    out["host"] = node.host;
-    out["port"] = node.port;
+    const auto address = public_address(seen, node);
+    out["host"] = address.host;
+    out["port"] = address.port;
     if (node.timeline) out["timeline"] = node.timeline->value;
-    if (row.role == Role::standby) out["lag"] = row.summary.lag_bytes ? Json(*row.summary.lag_bytes) : Json("unknown");
+    if (role != "leader") out["lag"] = row.summary.lag_bytes ? Json(*row.summary.lag_bytes) : Json("unknown");
+    if (node.restart_pending) out["pending_restart"] = true;
+    if (const auto tags = tags_of(seen, row.name); !tags.empty()) out["tags"] = tags;
     return out;
 }
 
@@ -188,10 +218,6 @@ std::string print(const Json& document) {
 
 std::optional<std::string> parameter(std::string_view target, std::string_view name) {
     return first(target, [name](const std::string& found) { return found == name; });
-}
-
-bool has_parameters(std::string_view target, std::string_view prefix) {
-    return first(target, [prefix](const std::string& found) { return found.starts_with(prefix); }).has_value();
 }
 
 std::optional<std::uint64_t> parse_bytes(std::string_view text) {
@@ -222,8 +248,7 @@ int health_status(std::string_view path, std::string_view target, const LocalSta
     } else if (path == "/readiness") {
         status = readiness(target, local_status);
     }
-    // Patroni compares them with the tags of the node, but not where a primary is asked for; nodes here have no tags.
-    return status == 200 && has_parameters(target, "tag_") ? 503 : status;
+    return status == 200 ? status_of(has_wanted_tags(target, local_status)) : status;
 }
 
 std::string patroni_json(const LocalStatus& local_status) {
@@ -233,6 +258,9 @@ std::string patroni_json(const LocalStatus& local_status) {
     if (looked != nullptr) out["state"] = state_of(*looked);
     if (const auto* node = local_status.local()) {
         out["role"] = node->role == Role::primary ? "primary" : "replica";
+        if (node->started_at) out["postmaster_start_time"] = format_time(*node->started_at);
+        if (node->restart_pending) out["pending_restart"] = true;
+        if (const auto tags = tags_of(*seen, node->node); !tags.empty()) out["tags"] = tags;
         if (node->server_version) out["server_version"] = *node->server_version;
         out["xlog"] = xlog_of(*node);
         if (node->timeline) out["timeline"] = node->timeline->value;
@@ -241,7 +269,7 @@ std::string patroni_json(const LocalStatus& local_status) {
         if (node->system_identifier) out["database_system_identifier"] = std::to_string(*node->system_identifier);
     }
     if (local_status.paused()) out["pause"] = true;
-    Json about{{"version", PGCM_VERSION}};
+    Json about{{"version", patroni_api_version}, {"pgcm_version", PGCM_VERSION}};
     if (local_status.snapshot() != nullptr) {
         const auto& view = local_status.snapshot()->seen().view;
         about["scope"] = view.cluster;
@@ -254,11 +282,31 @@ std::string patroni_json(const LocalStatus& local_status) {
 std::string cluster_json(const LocalStatus& local_status) {
     Json members = Json::array();
     if (const auto* seen = told(local_status))
-        for (const auto& row : local_status.snapshot()->rows())
-            members.push_back(member(local_status, seen->view, row));
+        for (const auto& row : local_status.snapshot()->rows()) members.push_back(member(local_status, *seen, row));
     Json out{{"members", std::move(members)}};
     if (local_status.paused()) out["pause"] = true;
     if (local_status.snapshot() != nullptr) out["scope"] = local_status.snapshot()->seen().view.cluster;
+    return print(out);
+}
+
+std::string config_json(const LocalStatus& local_status) {
+    Json out = Json::object();
+    const auto* seen = told(local_status);
+    if (seen == nullptr || !seen->policy) return print(out);
+
+    const auto& policy = *seen->policy;
+    const auto seconds = [](milliseconds span) { return std::chrono::ceil<std::chrono::seconds>(span).count(); };
+    out["ttl"] = seconds(policy.lease_ttl);
+    out["loop_wait"] = seconds(policy.scan_period);
+    out["retry_timeout"] = seconds(policy.probe_timeout);
+    if (policy.max_lag_bytes) out["maximum_lag_on_failover"] = *policy.max_lag_bytes;
+    const bool is_synchronous =
+        policy.sync_mode != SyncMode::off && std::ranges::count(policy.nodes, true, &NodePolicy::synchronous) > 1;
+    out["synchronous_mode"] = is_synchronous;
+    out["synchronous_mode_strict"] = policy.sync_strict && !policy.sync_adaptive;
+    if (is_synchronous) out["synchronous_node_count"] = policy.synchronous_standbys();
+    out["postgresql"] = {{"use_slots", !policy.slot.empty()}};
+    if (local_status.paused()) out["pause"] = true;
     return print(out);
 }
 

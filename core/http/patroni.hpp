@@ -15,9 +15,6 @@ int health_status(std::string_view path, std::string_view target, const LocalSta
 // Nothing: there is no such parameter. `target` is a whole, well-formed target.
 std::optional<std::string> parameter(std::string_view target, std::string_view name);
 
-// Whether there is a parameter whose name begins so.
-bool has_parameters(std::string_view target, std::string_view prefix);
-
 // "16777216", "10MB", "1.5 GB", "512kB": B, kB, MB, GB, TB in powers of 1024, whatever their case, also as KiB ... TiB.
 // Nothing: no size, or one beyond 64 bits.
 std::optional<std::uint64_t> parse_bytes(std::string_view text);
@@ -29,6 +26,8 @@ std::optional<std::uint64_t> parse_bytes(std::string_view text);
 std::string patroni_json(const LocalStatus& local_status);
 // The members with their roles, timelines and lags; pause, as above; scope.
 std::string cluster_json(const LocalStatus& local_status);
+// The keys of Patroni's dynamic configuration that have a counterpart; pause, as above.
+std::string config_json(const LocalStatus& local_status);
 // [[timeline, position where it ended, reason], ...] of the primary's timeline, oldest first.
 std::string history_json(const LocalStatus& local_status);
 

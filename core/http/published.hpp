@@ -7,6 +7,7 @@
 #include "model/alert.hpp"
 #include "model/decision.hpp"
 #include "model/figures.hpp"
+#include "model/tags.hpp"
 #include "output/guarantee.hpp"
 #include "output/summary.hpp"
 
@@ -23,6 +24,7 @@ struct TurnSnapshot {
     std::optional<Lsn> last_lsn;                 // how far the last primary had come
     bool paused = false;                         // a pause holds for the local agent
     bool reads = true;                           // load balancers may send readers to the local node
+    std::map<NodeName, Tags> tags;               // of the nodes that have any
     std::optional<std::string> operation;        // that runs on the local node
     Histogram turns;
     std::shared_ptr<const Policy> policy;  // null: no guarantee is stated

@@ -100,6 +100,8 @@ Response metrics(const Asked& asked) {
     figures.paused = asked.local_status.paused();
     figures.age = asked.snapshot()->age(asked.known.now);
     figures.lease_left = asked.local_status.lease_left();
+    if (const auto* local = seen.policy && seen.view.local ? seen.policy->find(*seen.view.local) : nullptr)
+        figures.priority = local->nofailover ? 0 : local->priority;
     figures.turns = seen.turns;
     figures.operation = seen.operation;
     if (asked.known.recent != nullptr) {
@@ -129,6 +131,7 @@ constexpr auto routes = std::to_array<Route>({
      }},
     {"/cluster",
      [](const Asked& asked) { return judged(asked.local_status.fresh(), cluster_json(asked.local_status)); }},
+    {"/config", [](const Asked& asked) { return judged(asked.local_status.fresh(), config_json(asked.local_status)); }},
     {"/history",
      [](const Asked& asked) { return judged(asked.local_status.fresh(), history_json(asked.local_status)); }},
     {"/recent", recent},

@@ -183,6 +183,9 @@ struct Observation {
     milliseconds round_trip{0};                     // from this host
     bool archives = false;                          // archive_mode is "on", so it archives only as a primary
     std::optional<Lsn> unarchived;                  // of such a primary: where its oldest unarchived segment begins
+    std::optional<WallTime> started_at;             // of the postmaster
+    bool restart_pending = false;                   // a changed setting waits for a restart
+    bool restores = false;                          // it has a restore_command
 
     bool operator==(const Observation&) const = default;
 };

@@ -38,6 +38,8 @@ constexpr std::string_view node_settings = R"(,
     'max_prepared_transactions', current_setting('max_prepared_transactions')::int,
     'max_locks_per_transaction', current_setting('max_locks_per_transaction')::int) AS replay_settings,
   current_setting('max_replication_slots')::int AS max_replication_slots,
+  EXISTS (SELECT FROM pg_settings WHERE pending_restart) AS restart_pending,
+  current_setting('restore_command') <> '' AS restores,
   pg_has_role('pg_read_all_stats', 'USAGE') AS reads_stats,
   has_function_privilege('pg_hba_file_rules()', 'EXECUTE') AS reads_hba,
   current_setting('track_activities')::bool AS tracks_activities,
@@ -159,11 +161,16 @@ void read_primary_conninfo(const std::string& text, Observation& node) {
     if (parsed && !parsed->pairs().empty()) node.upstream = parsed->addresses().front();
 }
 
+std::optional<WallTime> get_time(const json& row, const char* key) {
+    const auto seconds = get<double>(row, key);
+    if (!seconds) return std::nullopt;
+    return WallTime{std::chrono::microseconds{std::llround(*seconds * 1e6)}};
+}
+
 void read_clock(const json& row, WallTime wall, Observation& node) {
-    const auto now = get<double>(row, "now");
+    const auto now = get_time(row, "now");
     if (!now) return;
-    using std::chrono::microseconds;
-    node.server_time = WallTime{microseconds{std::llround(*now * 1e6)}};
+    node.server_time = now;
     node.clock_skew = std::chrono::duration_cast<milliseconds>(*node.server_time - wall);
 }
 
@@ -352,6 +359,9 @@ Result<ServerSettings> read_settings(std::string_view text) try {
     seen.syncs_slots = get<bool>(row, "syncs_slots");
     seen.synchronized_standby_slots = get<std::string>(row, "synchronized_standby_slots");
     seen.max_replication_slots = get<int>(row, "max_replication_slots").value_or(0);
+    seen.started_at = get_time(row, "started");
+    seen.restart_pending = get<bool>(row, "restart_pending").value_or(false);
+    seen.restores = get<bool>(row, "restores").value_or(false);
     seen.replay_settings =
         get<std::map<std::string, int>>(row, "replay_settings").value_or(std::map<std::string, int>{});
     if (const auto conninfo = get<std::string>(row, "primary_conninfo"))
@@ -392,6 +402,9 @@ Result<void> read_status(std::string_view text, const ServerSettings& settings, 
     node.status_capacity = settings.seen.status_capacity;
     node.weak_durability = settings.seen.weak_durability;
     node.replay_settings = settings.seen.replay_settings;
+    node.started_at = settings.seen.started_at;
+    node.restart_pending = settings.seen.restart_pending;
+    node.restores = settings.seen.restores;
     // What a new client would be told; our own role may have connections in reserve.
     const auto clients = get<std::int64_t>(row, "clients");
     if (clients && settings.connections && *clients >= *settings.connections) {

@@ -156,6 +156,9 @@ static void fields(JsonFields& f, Observation& node) {
     f.rare("round_trip_ms", node.round_trip);
     f.rare("archives", node.archives);
     f.rare("unarchived_lsn", node.unarchived);
+    f.rare("started_at", node.started_at);
+    f.rare("restart_pending", node.restart_pending);
+    f.rare("restores", node.restores);
 }
 
 void fields(JsonFields& f, LocalHost& host) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <initializer_list>
 
 #include "model/backup_window.hpp"
@@ -83,6 +84,48 @@ std::optional<std::uint64_t> number_of(const std::optional<Lsn>& lsn) {
     return lsn ? std::optional(lsn->value) : std::nullopt;
 }
 
+// As Patroni has them, with 0 for those of the other role.
+void put_positions(Writer& out, const Observation& node) {
+    const bool standby = node.role == Role::standby;
+    const auto position = [](bool applies, const std::optional<Lsn>& lsn) { return number_of(applies ? lsn : Lsn{}); };
+    out.known("patroni_postgres_server_version", "Version of the local server, as server_version_num.",
+              node.server_version);
+    if (node.timeline) out.gauge("patroni_postgres_timeline", "Timeline of the local server.", node.timeline->value);
+    out.known("patroni_xlog_location", "Position that the local primary has written to, in bytes; 0 on a standby.",
+              position(!standby, node.written));
+    out.known("patroni_xlog_received_location", "Position that the local standby has received, in bytes; else 0.",
+              position(standby, node.received));
+    out.known("patroni_xlog_replayed_location", "Position that the local standby has replayed, in bytes; else 0.",
+              position(standby, node.replayed));
+
+    const bool has_replayed = standby && node.server_time && node.replay_age;
+    out.gauge("patroni_xlog_replayed_timestamp", "Commit time of the last replayed transaction; else 0.",
+              has_replayed ? seconds((*node.server_time - *node.replay_age).time_since_epoch()) : 0.0);
+    out.gauge("patroni_xlog_paused", "1 while replay is paused on the local standby.",
+              int{standby && node.replay_paused.value_or(false)});
+}
+
+// Patroni's numbers for running, starting, stopping and stopped.
+std::optional<int> server_state_number(const Observation& node) {
+    if (node.reach == Reach::refused) return 12;
+    if (node.reach != Reach::accepting && node.reach != Reach::rejecting) return std::nullopt;
+    if (node.sqlstate == "57P01") return 11;
+    return node.sqlstate == "57P03" ? 6 : 5;
+}
+
+// The voters take the place of Patroni's store.
+std::optional<double> majority_last_seen(const View& view) {
+    const auto voters = view.voters();
+    std::vector<BootTime> contacts;
+    for (const auto* voter : voters)
+        if (voter->last_contact) contacts.push_back(*voter->last_contact);
+    const auto minority = voters.size() / 2;
+    if (contacts.size() <= minority) return std::nullopt;
+
+    std::ranges::sort(contacts, std::greater{});
+    return seconds(view.taken_at.time_since_epoch() - (view.at - contacts[minority]));
+}
+
 // Patroni's, of the local node.
 void put_node(Writer& out, const View& view, const Figures& figures) {
     const auto* node = view.local && figures.fresh ? view.find(*view.local) : nullptr;
@@ -101,19 +144,27 @@ void put_node(Writer& out, const View& view, const Figures& figures) {
     const auto primary = primaries_of(view);
     out.gauge("patroni_cluster_unlocked", "1 while no primary is in view.", int{!figures.fresh || primary.empty()});
     out.gauge("patroni_is_paused", "1 while the cluster is paused.", int{figures.paused});
+    out.gauge("patroni_standby_leader", "Always 0: pgcm runs no standby clusters.", 0);
+    for (const auto* name :
+         {"patroni_failsafe_mode_enabled", "patroni_failsafe_mode_is_active", "patroni_failsafe_member"})
+        out.gauge(name, "Always 0: the nodes are voters, so there is no such mode.", 0);
+    out.gauge("patroni_version", "The version of Patroni's API that pgcm follows, 4.0.0.", 40000);
+    out.gauge("patroni_dcs_last_seen", "When a majority of the voters last answered; 0: never.",
+              majority_last_seen(view).value_or(0));
+    out.known("patroni_failover_priority", "node.priority of the local node; 0 if it is never promoted.",
+              figures.priority);
+    if (node != nullptr)
+        out.known("patroni_postgres_state", "5 running, 6 starting, 11 stopping, 12 stopped.",
+                  server_state_number(*node));
     if (!runs) return;
-    out.known("patroni_postgres_server_version", "Version of the local server, as server_version_num.",
-              node->server_version);
-    if (node->timeline) out.gauge("patroni_postgres_timeline", "Timeline of the local server.", node->timeline->value);
-    if (!standby)
-        return out.known("patroni_xlog_location", "Position that the local primary has written to, in bytes.",
-                         number_of(node->written));
-    out.known("patroni_xlog_received_location", "Position that the local standby has received, in bytes.",
-              number_of(node->received));
-    out.known("patroni_xlog_replayed_location", "Position that the local standby has replayed, in bytes.",
-              number_of(node->replayed));
-    out.gauge("patroni_xlog_paused", "1 while replay is paused on the local standby.",
-              int{node->replay_paused.value_or(false)});
+
+    out.gauge("patroni_postgres_in_archive_recovery", "1 while the local standby does not stream, and can restore WAL.",
+              int{standby && !seen.streaming && node->restores});
+    out.gauge("patroni_pending_restart", "1 while a changed setting waits for a restart.", int{node->restart_pending});
+    if (node->started_at)
+        out.gauge("patroni_postmaster_start_time", "When the local server was started.",
+                  seconds(node->started_at->time_since_epoch()));
+    put_positions(out, *node);
 }
 
 void put_cluster(Writer& out, const View& view, const Alerts& alerts, Verdict verdict) {

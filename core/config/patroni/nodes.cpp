@@ -9,6 +9,7 @@
 #include "config/patroni/addresses.hpp"
 #include "config/values.hpp"
 #include "model/node_name.hpp"
+#include "model/tags.hpp"
 
 namespace pgcm::config::patroni {
 namespace {
@@ -108,6 +109,28 @@ bool convert_copy(Document& node, const std::map<std::string, Document*>& nodes,
     return is_copy;
 }
 
+// Those that mean nothing to Patroni itself.
+void convert_custom_tags(Document& node, Draft& draft) {
+    constexpr std::string_view prefix = "tags.";
+    constexpr auto reserved =
+        std::to_array<std::string_view>({"clonefrom", "failover_priority", "nofailover", "noloadbalance", "nostream",
+                                         "nosync", "replicatefrom", "sync_priority"});
+    std::string tags;
+    for (const auto& [key, entry] : node.entries()) {
+        if (!key.starts_with(prefix) || !entry.value.is_string()) continue;
+        const auto name = key.substr(prefix.size());
+        auto value = node.peek(key);
+        // Patroni's health checks know a boolean only as "true" or "false".
+        if (const auto flag = parse_flag(value); flag && value.size() > 1) value = *flag ? "true" : "false";
+
+        const auto item = name + "=" + value;
+        if (std::ranges::count(reserved, name) > 0 || parse_tags(item) != Tags{{name, value}}) continue;
+        tags += (tags.empty() ? "" : ",") + item;
+        (void)node.text(key);
+    }
+    if (!tags.empty()) draft.set_text("tags", tags, "tags");
+}
+
 }  // namespace
 
 ConvertedNodes convert_nodes(Inputs& inputs, const postgres::Conninfo& tls, Draft& draft) {
@@ -130,6 +153,7 @@ ConvertedNodes convert_nodes(Inputs& inputs, const postgres::Conninfo& tls, Draf
 
         if (node.flag("tags.nosync") == true) draft.set("synchronous", "false", "tags.nosync");
         if (node.flag("tags.noloadbalance") == true) draft.set("reads", "false", "tags.noloadbalance");
+        convert_custom_tags(node, draft);
         if (node.flag("tags.clonefrom") == true) converted.clones_from_standby = true;
         if (convert_election_tags(node, draft) || !convert_copy(node, nodes, draft)) ++converted.promotable;
     }

@@ -66,6 +66,15 @@ TEST(Health, no_node_has_the_tags_that_a_filter_wants) {
         EXPECT_EQ(check(std::string(path) + "?tag_zone=a", sample()), 200) << path;
 }
 
+TEST(Health, every_tag_of_a_filter_must_match) {
+    TurnSnapshot seen = standby_sample();
+    seen.tags[*seen.view.local] = {{"dc", "a b"}, {"rack", "2"}};
+    EXPECT_EQ(check("/replica?tag_dc=a+b", seen), 200);
+    EXPECT_EQ(check("/replica?tag_dc=a%20b&lag=1TB&tag_rack=2", seen), 200);
+    for (const std::string filter : {"tag_dc=a", "tag_rack=2&tag_dc=b", "tag_rack=2&tag_zone=a", "tag_rack", "tag_=2"})
+        EXPECT_EQ(check("/replica?" + filter, seen), 503) << filter;
+}
+
 TEST(Health, a_standby_that_does_not_stream) {
     TurnSnapshot seen = standby_sample();
     seen.view.nodes[0].replicas.reset();
@@ -220,6 +229,28 @@ TEST(Patroni, tells_of_a_pause_only_while_there_is_one) {
         EXPECT_EQ(json::parse((*document)(LocalStatus(&paused, soon)))["pause"], true);
         EXPECT_FALSE(json::parse((*document)(LocalStatus(&paused, BootTime(103s)))).contains("pause"));
     }
+}
+
+TEST(Patroni, tells_the_address_of_the_local_node_and_the_settings) {
+    TurnSnapshot seen = sample();
+    seen.view.nodes[0].host = "/run/postgresql";
+    seen.view.nodes[1].reach = Reach::silent;
+    seen.view.nodes[1].role = Role::unknown;
+    Policy policy;
+    policy.nodes = {{seen.view.nodes[0].node, 100, false, {{"db1", 5433}, {"/run/postgresql", 5433}}},
+                    {seen.view.nodes[1].node, 100, false, {}}};
+    policy.sync_strict = true;
+    seen.policy = std::make_shared<const Policy>(policy);
+    const Published snapshot = published(seen);
+
+    const json members = json::parse(cluster_json(LocalStatus(&snapshot, soon)))["members"];
+    EXPECT_EQ(members[0]["host"], "db1");
+    EXPECT_EQ(members[0]["port"], 5433);
+    EXPECT_TRUE(members[1].contains("lag")) << "check_patroni reads it of every replica";
+    EXPECT_EQ(json::parse(config_json(LocalStatus(&snapshot, soon))), json::parse(R"({
+        "ttl": 7, "loop_wait": 1, "retry_timeout": 1, "synchronous_mode": true, "synchronous_mode_strict": true,
+        "synchronous_node_count": 1, "postgresql": {"use_slots": true}})"));
+    EXPECT_EQ(config_json(LocalStatus(&snapshot, BootTime(103s))), "{}\n");
 }
 
 TEST(Patroni, tells_of_the_cluster) {

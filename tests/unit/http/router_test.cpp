@@ -250,8 +250,8 @@ TEST(Router, beyond_the_loopback_only_health_checks_are_for_everybody) {
                 const int status = at(path, peer, token).status;
                 EXPECT_TRUE(status == 200 || (status == 503 && std::string_view(path) == "/replica")) << path << status;
             }
-    for (const auto* const path : {"/status", "/view", "/decision", "/alerts", "/patroni", "/cluster", "/history",
-                                   "/recent", "/events", "/metrics"}) {
+    for (const auto* const path : {"/status", "/view", "/decision", "/alerts", "/patroni", "/cluster", "/config",
+                                   "/history", "/recent", "/events", "/metrics"}) {
         EXPECT_EQ(at(path, Peer::remote, "").status, 403) << path;
         EXPECT_EQ(at(path, Peer::loopback, "").status, 200) << path;
         EXPECT_EQ(at(path, Peer::trusted, "secret").status, 200) << path;
@@ -342,8 +342,8 @@ TEST(Router, what_the_loopback_may_read_is_not_read_by_a_foreign_name) {
         known.names = names;
         return answer({"GET", path, accept, token.empty() ? "" : "Bearer secret", peer, host}, known).status;
     };
-    for (const auto* const path : {"/status", "/view", "/decision", "/alerts", "/patroni", "/cluster", "/history",
-                                   "/recent", "/events", "/metrics"}) {
+    for (const auto* const path : {"/status", "/view", "/decision", "/alerts", "/patroni", "/cluster", "/config",
+                                   "/history", "/recent", "/events", "/metrics"}) {
         EXPECT_EQ(at(path, "evil.example:9889"), 403) << path;
         for (const auto* const own : {"", "localhost:9889", "127.0.0.1", "[::1]:9889", "p1:9889"})
             EXPECT_EQ(at(path, own), 200) << path << " " << own;

@@ -48,6 +48,8 @@ inline Observation full_primary() {
     node.sessions = {"pgcm-agent/p1", "pgcm-agent/p3"};
     node.read_only = true;
     node.commit_wait = 7000ms;
+    node.started_at = noon;
+    node.restart_pending = node.restores = true;
     node.rules = {{"pgcm-agent/p1", "sync.mode=off"}};
     node.vote = Vote{name("p3"), false, 7, 1500ms, 10s, true};
     node.history = {{Timeline{1}, Lsn{0x5000000}}, {Timeline{2}, Lsn{0x6000000}}};
