@@ -32,6 +32,7 @@ struct SetUpFlags {
             .add_option("--pgdata", request.data_dir,
                         "The server's data directory (default: that of the PostgreSQL package)")
             ->type_name("DIR");
+        command.add_flag("--before-pause", request.before_pause, "Rehearse a takeover while Patroni is not paused yet");
         change.add_to(command, asks);
     }
     Result<bootstrap::SetUpRequest> complete(const Options& options) const {

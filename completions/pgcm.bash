@@ -80,8 +80,8 @@ _pgcm() {
 
     if [[ $cur == -* ]]; then
         case $command in
-            init) flags="--cluster --http-port --address --name --pgdata --adopt --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --restore --repository --options --program --stanza --every --full-every --to --to-point --timeline -n --dry-run -y --yes" ;;
-            join) flags="--address --name --pgdata -n --dry-run" ;;
+            init) flags="--cluster --http-port --address --name --pgdata --adopt --before-pause --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --restore --repository --options --program --stanza --every --full-every --to --to-point --timeline -n --dry-run -y --yes" ;;
+            join) flags="--address --name --pgdata --before-pause -n --dry-run" ;;
             alter) flags="--addresses -n --dry-run" ;;
             remove | rebuild | recover) flags="-n --dry-run -y --yes" ;;
             restart) flags="--rolling --pending -n --dry-run -y --yes" ;;

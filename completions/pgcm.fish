@@ -116,6 +116,9 @@ complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l address -x -d 'Addres
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l name -x -d 'Node name'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l pgdata -x -a '(__fish_complete_directories)' -d "The server's data directory"
 complete -c pgcm -n '__pgcm_at init' -l adopt -d 'Only adopt a running server'
+for command in init join
+    complete -c pgcm -n "__pgcm_at $command" -l before-pause -d 'Rehearse a takeover while Patroni is not paused'
+end
 complete -c pgcm -n '__pgcm_at init' -l etcd -x -d 'Keep the lease in this etcd'
 complete -c pgcm -n '__pgcm_at init' -l etcd-ca -r -F -d 'Certificate authority of etcd'
 complete -c pgcm -n '__pgcm_at init' -l etcd-cert -r -F -d 'Client certificate for etcd'

@@ -11,13 +11,11 @@ namespace {
 
 // Root could read a key that the agent cannot.
 template <class T>
-Result<void> run_as_owner(const HostServer& server, boost::asio::awaitable<Result<T>> task) {
+Result<T> run_as_owner(const HostServer& server, boost::asio::awaitable<Result<T>> task) {
     const auto account = server.account();
     const EffectiveGroups groups{server.owner, account};
     const EffectiveUser user{account};
-    const auto done = block_on(std::move(task));
-    if (!done) return fail(done.error());
-    return {};
+    return block_on(std::move(task));
 }
 
 }  // namespace
@@ -39,6 +37,11 @@ Result<void> check_etcd_for_init(const config::Config& config, const HostServer&
     // A server that is down may have claimed the name in an interrupted init; the claim will tell.
     if (done && (server.runs || !server.exists)) done = run_as_owner(server, etcd::check_name(config, system));
     return done;
+}
+
+Result<std::vector<std::string>> usable_unlisted_members(const config::Config& config, const HostServer& server) {
+    if (config.lease.etcd.endpoints.empty()) return {};
+    return run_as_owner(server, etcd::usable_unlisted_members(config));
 }
 
 Result<void> check_etcd_for_join(const config::Config& config, const HostServer& server) {

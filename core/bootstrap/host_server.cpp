@@ -8,6 +8,7 @@
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/programs.hpp"
 #include "os/server_processes.hpp"
+#include "postgres/socket_directory.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
@@ -139,7 +140,7 @@ void read_postmaster_pid(HostServer& server) {
     server.runs = !lines.empty();
     if (!server.runs) return;
     server.port = lines[3];
-    server.socket_dir = lines[4];
+    server.socket_dir = postgres::absolute_socket_directory(lines[4], server.data_dir);
 }
 
 Result<HostServer> find_server(const std::string& data_dir, const std::string& bin_dir, const ServerSearch& search) {

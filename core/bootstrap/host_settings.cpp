@@ -10,12 +10,16 @@
 namespace pgcm::bootstrap {
 namespace {
 
+// Three nodes need two walsenders and two slots; a clone needs two more walsenders, and a slot for itself and the
+// archive. Once there are standbys, max_wal_senders is left to `pgcm settings`: they pause their replay if they have
+// fewer.
 constexpr std::string_view settings_sql = R"(
 SELECT w.name, w.value, s.context = 'postmaster' FROM (VALUES
   ('hot_standby', 'on', current_setting('hot_standby') = 'on'),
   ('wal_level', 'replica', current_setting('wal_level') <> 'minimal'),
-  ('max_wal_senders', '10', current_setting('max_wal_senders')::int >= 10),
-  ('max_replication_slots', '10', current_setting('max_replication_slots')::int >= 10),
+  ('max_wal_senders', '10', current_setting('max_wal_senders')::int >= 4
+     OR pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'walsender' AND datname IS NULL)),
+  ('max_replication_slots', '10', current_setting('max_replication_slots')::int >= 4),
   ('wal_log_hints', 'on', 'on' IN (current_setting('wal_log_hints'), current_setting('data_checksums'))),
   ('max_slot_wal_keep_size', '16GB', coalesce(current_setting('max_slot_wal_keep_size', true), '') <> '-1')
 ) w(name, value, holds) JOIN pg_settings s USING (name) WHERE NOT w.holds;

@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/etcd_access.hpp"
@@ -61,6 +62,7 @@ class Init {
         if (ready) ready = choose_ports();
         if (ready) ready = server_.runs ? check_server() : plan_configuration();
         if (ready) ready = check_etcd();
+        if (ready) ready = complete_etcd_endpoints();
         if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
         if (!ready) return fail(ready.error());
 
@@ -99,13 +101,14 @@ class Init {
             steps.step("etcd", fmt::format("claim the name \"{}\" in etcd", config_.cluster),
                        [&] { return with_detail(claim_name_in_etcd(config_, server_, state_.system_identifier), ""); });
         steps.step("configuration", "write " + request_.config_file, [&]() -> StepResult {
-            return keeps_configuration_ ? "kept the existing file" : steps.write_configuration(toml_);
+            if (keeps_configuration_ && added_endpoints_.empty()) return "kept the existing file";
+            return steps.write_configuration(toml_);
         });
         steps.step("invite", fmt::format("allow hosts to join for {}", invited_for), [&] { return invite(); });
         if (request_.source)
             steps.step("archive", "archive to the same repository",
                        [&] { return request_.source->continue_archive(server_, config_); });
-        if (under_patroni_) return prepare_takeover(steps, server_, request_.instance);
+        if (under_patroni_) return prepare_takeover(steps, server_, request_);
         // An agent checks only at its start whether it has to maintain pg_hba.conf.
         steps.start_agent(keeps_configuration_ && !state_.knows_invitations);
     }
@@ -166,6 +169,9 @@ class Init {
     Result<void> check_etcd() const {
         auto present = config_.lease.etcd;
         present.votes = 0;
+        // An earlier init may have added members.
+        std::erase_if(present.endpoints,
+                      [&](const std::string& url) { return std::ranges::count(request_.etcd.endpoints, url) == 0; });
         if (keeps_configuration_ && !request_.etcd.endpoints.empty() && request_.etcd != present)
             return fail(ErrorCode::usage, "--etcd cannot change an existing cluster",
                         "omit it; to change the endpoints, run: pgcm config set lease.etcd=URL");
@@ -173,6 +179,23 @@ class Init {
         // A member of etcd that is down must not prevent a new invitation.
         if (keeps_configuration_ && state_.knows_invitations) return {};
         return check_etcd_for_init(config_, server_, state_.system_identifier);
+    }
+
+    // With one endpoint, the loss of its host would prevent the failover that it may need.
+    Result<void> complete_etcd_endpoints() {
+        const bool is_in_use =
+            config_.policy.members != Edition{} || (keeps_configuration_ && state_.knows_invitations);
+        if (is_in_use) return {};
+
+        auto added = usable_unlisted_members(config_, server_);
+        if (!added) return fail(added.error());
+        added_endpoints_ = std::move(*added);
+        if (added_endpoints_.empty()) return {};
+
+        auto& endpoints = config_.lease.etcd.endpoints;
+        endpoints.insert(endpoints.end(), added_endpoints_.begin(), added_endpoints_.end());
+        toml_ = config::with_value(toml_, "lease", "etcd", config::toml_array(endpoints));
+        return {};
     }
 
     Result<void> load_existing_configuration() {
@@ -210,7 +233,7 @@ class Init {
         if (keeps_configuration_ && real_place(server_.data_dir) != real_place(config_.server.data_dir))
             return fail(ErrorCode::usage, request_.config_file + " belongs to the server in " + config_.server.data_dir,
                         "move that file away, or specify another one with --config FILE");
-        if (request_.adopt && !server_.runs)
+        if ((request_.adopt || request_.before_pause) && !server_.runs)
             return fail(ErrorCode::refused, "cannot adopt server " + server_.called() + ": it is not running",
                         "start it, or omit --adopt to create a new cluster");
         return request_.source ? check_may_restore() : Result<void>{};
@@ -269,11 +292,12 @@ class Init {
 
     // Two tools that both promote standbys would create two primaries.
     Result<void> check_other_failover_tool() {
-        if (state_.other_failover_tool.empty()) return {};
-        const auto patroni = keeps_configuration_ ? runs_under_paused_patroni(server_) : false;
+        const auto patroni =
+            keeps_configuration_ || state_.other_failover_tool.empty() ? runs_under_patroni(server_, request_) : false;
         if (!patroni) return fail(patroni.error());
         under_patroni_ = *patroni;
-        if (under_patroni_) return {};
+        if (under_patroni_) return check_needs_no_restart(settings_);
+        if (state_.other_failover_tool.empty()) return {};
 
         return fail(ErrorCode::refused,
                     "another failover tool is connected to the server: " + state_.other_failover_tool,
@@ -352,6 +376,8 @@ class Init {
             text += fmt::format(
                 "\nIts standbys are {}. Run the printed join command on each of them; they keep their data.",
                 state_.standbys);
+        if (!added_endpoints_.empty())
+            text += fmt::format("\nlease.etcd gets etcd's other members too: {}.", fmt::join(added_endpoints_, ", "));
         if (!settings_.empty())
             text += fmt::format("\nThese settings will change: {}.{}", words_of(settings_),
                                 need_restart(settings_) ? " The server will be restarted." : "");
@@ -434,6 +460,7 @@ class Init {
         join_line_ = fmt::format("echo {} | {}pgcm join {}:{}", code, is_superuser() ? "sudo " : "",
                                  is_v6 ? "[" + address_ + "]" : address_, server_.port);
         if (!request_.instance.empty()) join_line_ += " --instance " + request_.instance;
+        if (request_.before_pause) join_line_ += " --before-pause";
         return "";
     }
 
@@ -449,6 +476,7 @@ class Init {
     bool keeps_configuration_ = false;
     bool under_patroni_ = false;
     std::vector<Setting> settings_;
+    std::vector<std::string> added_endpoints_;  // of etcd
     RolePlan roles_;
     std::optional<HostSteps> steps_;
 };

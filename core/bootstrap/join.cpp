@@ -7,6 +7,7 @@
 
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/etcd_access.hpp"
+#include "bootstrap/host_files.hpp"
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/inviting_cluster.hpp"
@@ -122,7 +123,7 @@ class Join {
         steps.step("passwords", "add the passwords to " + passfile_of(server_), [&] {
             return server::with_detail(store_passwords(server_, cluster_.invitation.passwords, hosts_of(config_)), "");
         });
-        steps.step("configuration", "write " + request_.config_file, [&] { return steps.write_configuration(toml_); });
+        steps.step("configuration", "write " + request_.config_file, [&] { return replace_configuration(); });
         steps.step("admin_key", "write " + node::admin_key_path(config_.state_dir), [&] {
             return server::with_detail(node::store_admin_key(config_.state_dir, cluster_.invitation.admin_key), "");
         });
@@ -150,16 +151,18 @@ class Join {
         steps_->step("logins", "test the logins of pgcm and replicator", [&] {
             return server::with_detail(test_local_logins(server_, *config_.find(*config_.local), address_), "");
         });
-        prepare_takeover(*steps_, server_, request_.instance);
+        prepare_takeover(*steps_, server_, request_);
     }
 
     // --- checks, which change nothing
 
     Result<void> check_patroni() {
-        const auto patroni = runs_under_paused_patroni(server_);
+        const auto patroni = runs_under_patroni(server_, request_);
         if (!patroni) return fail(patroni.error());
         under_patroni_ = *patroni;
-        if (!under_patroni_ || (is_standby_ && listed_node() != nullptr)) return {};
+        if (!under_patroni_) return {};
+        if (is_standby_ && listed_node() != nullptr)
+            return missing_settings(server_, address_).and_then(check_needs_no_restart);
         return fail(
             ErrorCode::refused,
             fmt::format("Patroni runs the local server, and the cluster's configuration has no standby {}", name_),
@@ -305,7 +308,12 @@ class Join {
     }
 
     Result<void> plan_configuration() {
-        toml_ = for_this_host(cluster_.toml, name_, server_);
+        JoiningHost host{name_, address_};
+        if (auto present = config::load(request_.config_file)) host.present = std::move(*present);
+        const auto with_files = with_files_of_this_host(cluster_.toml, cluster_.config, host);
+        if (!with_files) return fail(with_files.error());
+
+        toml_ = for_this_host(*with_files, name_, server_);
         const auto set = [&](std::string_view section, std::string_view key, const std::string& value) {
             toml_ = config::with_value(toml_, section, key, value.empty() ? "" : config::toml_readable(value));
         };
@@ -365,6 +373,19 @@ class Join {
         if (!settings) return fail(settings.error());
         const auto done = set_settings(server_, *settings);
         return done && need_restart(*settings) ? *done + "; takes effect after a restart" : done;
+    }
+
+    StepResult replace_configuration() const {
+        const auto old_text = read_file(request_.config_file).value_or(std::nullopt);
+        const bool is_kept = old_text && *old_text != toml_ && config::load(request_.config_file);
+        if (!is_kept) return steps_->write_configuration(toml_);
+
+        // It may hold serve.token.
+        const auto backup = backup_name(request_.config_file);
+        std::optional<Ownership> ownership;
+        if (is_superuser()) ownership = Ownership{0, 0, 0600};
+        if (auto kept = write_file(backup, *old_text, ownership); !kept) return fail(kept.error());
+        return steps_->write_configuration(toml_).map([&](const auto&) { return "the old file is kept as " + backup; });
     }
 
     Result<void> install_file(const std::string& path, const std::string& text) const {

@@ -1,5 +1,6 @@
 #include "bootstrap/patroni.hpp"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <thread>
 
@@ -22,14 +23,21 @@ bool patroni_is_paused(const HostServer& server) {
     return settings.contains("pause") && settings.at("pause") == true;
 }
 
-}  // namespace
-
-Result<bool> runs_under_paused_patroni(const HostServer& server) {
+Result<bool> is_patroni_connected(const HostServer& server) {
     if (!server.runs || !exists(patroni_cache_of(server)).value_or(false)) return false;
     const auto sessions =
         query_as_superuser(server, "SELECT FROM pg_stat_activity WHERE application_name ~* '^patroni'");
     if (!sessions) return fail(sessions.error());
-    if (sessions->rows.empty()) return false;
+    return !sessions->rows.empty();
+}
+
+}  // namespace
+
+Result<bool> runs_under_patroni(const HostServer& server, const SetUpRequest& request) {
+    auto is_connected = is_patroni_connected(server);
+    if (is_connected == false && request.before_pause)
+        return fail(ErrorCode::refused, "Patroni does not run server " + server.called(), "omit --before-pause");
+    if (is_connected != true || request.before_pause) return is_connected;
 
     // Patroni writes the file shortly after `patronictl pause --wait` has returned.
     const SystemClock clock;
@@ -39,14 +47,23 @@ Result<bool> runs_under_paused_patroni(const HostServer& server) {
             return fail(ErrorCode::refused,
                         "Patroni manages server " + server.called() + " and is not paused, so stopping it would stop " +
                             "the server",
-                        "run patronictl pause --wait first");
+                        "run patronictl pause --wait first, or rehearse with --before-pause");
         std::this_thread::sleep_for(100ms);
     }
     return true;
 }
 
-void prepare_takeover(HostSteps& steps, const HostServer& server, const std::string& instance) {
-    if (!is_superuser()) return;
+Result<void> check_needs_no_restart(const std::vector<Setting>& settings) {
+    std::vector<Setting> restarting;
+    std::ranges::copy_if(settings, std::back_inserter(restarting), &Setting::needs_restart);
+    if (restarting.empty()) return {};
+    return fail(ErrorCode::refused, "pgcm needs " + words_of(restarting) + ", and Patroni runs the server without",
+                "change Patroni's configuration, and restart the standbys and then the primary with patronictl");
+}
+
+void prepare_takeover(HostSteps& steps, const HostServer& server, const SetUpRequest& request) {
+    if (!is_superuser() || request.before_pause) return;
+    const auto& instance = request.instance;
     // In the stopped unit of Patroni, nothing would shut the server down before the host's network.
     steps.step("scope", "move the server out of Patroni's systemd unit", [&]() -> StepResult {
         const auto pid_file = read_file(server.data_dir + "/postmaster.pid");

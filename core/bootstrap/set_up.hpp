@@ -27,6 +27,7 @@ struct SetUpRequest {
     bool adopt = false;       // only a server that runs
     bool restart = false;     // also while clients are connected
     bool dry_run = false;
+    bool before_pause = false;                       // Patroni runs the server, and need not be paused yet
     std::optional<config::Durability> durability{};  // empty: adaptive where possible, unless the cluster is adopted
     config::Etcd etcd{};                             // of a new cluster
     commands::Progress progress{};                   // may be empty

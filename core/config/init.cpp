@@ -14,6 +14,7 @@
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
 #include "postgres/session.hpp"
+#include "postgres/socket_directory.hpp"
 
 namespace pgcm::config {
 namespace {
@@ -217,7 +218,7 @@ asio::awaitable<Result<Found>> Finder::run(std::string hostname) {
     const auto config_file = co_await setting(session, "config_file");
     if (!config_file.empty() && config_file != found_.data_dir + "/postgresql.conf") found_.config_file = config_file;
     const auto sockets = co_await setting(session, "unix_socket_directories");
-    found_.socket_dir = sockets.substr(0, sockets.find(','));
+    found_.socket_dir = postgres::absolute_socket_directory(sockets.substr(0, sockets.find(',')), found_.data_dir);
     system_ = co_await value(session, "SELECT system_identifier FROM pg_catalog.pg_control_system()");
     started_ = co_await value(session, "SELECT pg_catalog.pg_postmaster_start_time()");
     port_ = co_await setting(session, "port");

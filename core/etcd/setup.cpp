@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <boost/asio/use_awaitable.hpp>
 
 #include "etcd/credentials.hpp"
@@ -79,6 +81,16 @@ asio::awaitable<Result<void>> check_access(const config::Config& config, Session
     co_return Result<void>{};
 }
 
+// It must mean the same member on every host, and must not get the password with less protection than the others.
+bool may_be_added(const std::string& url, const config::Etcd& settings) {
+    const auto endpoint = config::parse_etcd_endpoint(url);
+    const auto first = config::parse_etcd_endpoint(settings.endpoints.front());
+    if (!endpoint || !first || endpoint->uses_tls != first->uses_tls) return false;
+
+    constexpr std::array<std::string_view, 5> this_host{"localhost", "127.0.0.1", "::1", "0.0.0.0", "::"};
+    return std::ranges::count(this_host, endpoint->host) == 0;
+}
+
 // Whether this is the etcd that has the lease `marker`; the first call creates one, without keys. Cluster IDs would not
 // tell: all servers that run alone with the default peer URL have the same.
 asio::awaitable<Result<bool>> has_marker(const config::Config& config, std::string only, LeaseId& marker) {
@@ -113,6 +125,29 @@ asio::awaitable<Result<void>> check_each_endpoint(const config::Config& config) 
                            "list only the members of one");
     }
     co_return Result<void>{};
+}
+
+asio::awaitable<Result<std::vector<std::string>>> usable_unlisted_members(const config::Config& config) {
+    std::vector<std::string> usable;
+    Session session(config);
+    const auto members = co_await session.store.members(session.deadline);
+    const auto& listed = config.lease.etcd.endpoints;
+    // As many endpoints as members are taken for other names of them.
+    if (!members || members->size() <= listed.size()) co_return usable;
+
+    for (const auto& urls : *members) {
+        if (std::ranges::find_first_of(urls, listed) != urls.end()) continue;
+        for (const auto& url : urls) {
+            if (!may_be_added(url, config.lease.etcd)) continue;
+            auto trial = config;
+            trial.lease.etcd.endpoints.insert(trial.lease.etcd.endpoints.end(), usable.begin(), usable.end());
+            trial.lease.etcd.endpoints.push_back(url);
+            if (const auto checked = co_await check_each_endpoint(trial); !checked) continue;
+            usable.push_back(url);
+            break;
+        }
+    }
+    co_return usable;
 }
 
 asio::awaitable<Result<bool>> share_etcd(const config::Config& one, const config::Config& other) {

@@ -14,6 +14,9 @@ namespace asio = boost::asio;
 asio::awaitable<Result<void>> check_any_endpoint(const config::Config& config);
 // The same for each endpoint. Error: usage, if two belong to different etcd clusters.
 asio::awaitable<Result<void>> check_each_endpoint(const config::Config& config);
+// One client URL of each member that lease.etcd does not list, and that passes check_each_endpoint() beside the others.
+// Empty if etcd does not tell its members.
+asio::awaitable<Result<std::vector<std::string>>> usable_unlisted_members(const config::Config& config);
 // Whether both use the same etcd cluster. Error: one of them has no usable endpoint.
 asio::awaitable<Result<bool>> share_etcd(const config::Config& one, const config::Config& other);
 // Error: a cluster with another system identifier has claimed this name, or an unknown one votes by it. An empty

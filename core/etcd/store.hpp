@@ -73,6 +73,9 @@ class Store {
     // Such as NOSPACE, with which etcd answers reads but refuses writes. Empty: none, or etcd does not tell.
     asio::awaitable<std::string> alarm(BootTime deadline);
 
+    // The advertised client URLs of each member that has started and votes.
+    asio::awaitable<Answer<std::vector<std::vector<std::string>>>> members(BootTime deadline);
+
     const config::EtcdEndpoint& endpoint() const { return client_.endpoint(); }
 
   private:

@@ -1,5 +1,9 @@
 #include "preflight/checkup.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <cstdlib>
@@ -102,7 +106,7 @@ class CheckupRun {
         auto config = config_;
         config.command_timeout = config_.policy.probe_timeout;
         const auto checked = co_await etcd::check_each_endpoint(config);
-        if (checked) co_return;
+        if (checked) co_return co_await check_etcd_has_spare_endpoint(config, found);
 
         const bool is_misconfigured = checked.error().code == ErrorCode::usage;
         found.push_back({FindingCode::etcd_endpoint,
@@ -112,6 +116,20 @@ class CheckupRun {
     }
 
   private:
+    // An endpoint elsewhere may be a load balancer, and its loss is a second failure.
+    static asio::awaitable<void> check_etcd_has_spare_endpoint(const config::Config& config, CheckResults& found) {
+        const auto& listed = config.lease.etcd.endpoints;
+        const auto host = config::parse_etcd_endpoint(listed.front()).value().host;
+        const auto is_on_it = [&](const config::Node& node) { return node.conninfo.get("host") == host; };
+        if (listed.size() > 1 || std::ranges::none_of(config.nodes, is_on_it)) co_return;
+
+        const auto others = co_await etcd::usable_unlisted_members(config);
+        if (!others || others->empty()) co_return;
+        auto message = fmt::format("lease.etcd has one endpoint, which is lost with the node on {}; etcd also has {}",
+                                   host, fmt::join(*others, ", "));
+        found.push_back({FindingCode::etcd_endpoint, Severity::warning, {}, {{"message", std::move(message)}}});
+    }
+
     // As the local standby would stream from that node.
     Conninfo replication_to(const config::Node& node) const {
         return server::replication_conninfo(current_, config_.reach(node), config_.server.replication_conninfo,

@@ -101,7 +101,7 @@ function(pgcm_fleets_test name file)
     endif()
 endfunction()
 pgcm_live_test(etcd_failover GROUP default COMMAND ${PGCM_PYTHON} -B ${live}/etcd_test.py Failover)
-pgcm_fleets_test(etcd etcd BadInput Operation ThreeNodes LastNode Recover)
+pgcm_fleets_test(etcd etcd BadInput OneEndpoint Operation ThreeNodes LastNode Recover)
 pgcm_fleets_test(etcd_mode etcd_mode)
 pgcm_fleets_test(two_nodes_etcd two_nodes Etcd)
 pgcm_fleets_test(two_nodes_witness two_nodes Witness)
@@ -111,6 +111,7 @@ pgcm_fleets_test(etcd_hosts etcd_hosts NEEDS hosts)
 pgcm_fleets_test(instances instances NEEDS hosts)
 pgcm_fleets_test(from_patroni_two from_patroni TwoNodes NEEDS hosts)
 pgcm_fleets_test(from_patroni_three from_patroni ThreeNodes NEEDS hosts)
+pgcm_fleets_test(from_patroni_site from_patroni Site NEEDS hosts)
 
 # init and join take the first free port, which may be that of another test's stopped server.
 foreach(name defaults etcd_failover bootstrap_schema state_directory own_files removal ${production} ${membership}

@@ -113,6 +113,18 @@ class BadInput(Scenario):
         self.refuse({}, 5, "another cluster with the name")
 
 
+class OneEndpoint(Scenario):
+    def make_cluster(self):
+        cluster = LocalEtcdCluster(secure=True)
+        cluster.etcd_options["--etcd"] = cluster.etcd.urls.split(",")[0]
+        return cluster.set_up()
+
+    def test_init_adds_the_other_members(self):
+        for node in self.cluster:
+            shown = self.cluster.pgcm(node, "config", "show", "--json").expect(0).json
+            self.assertCountEqual(shown["lease"]["etcd"], self.cluster.etcd.urls.split(","))
+
+
 class EtcdScenario(Scenario):
     def make_cluster(self):
         return LocalEtcdCluster(secure=True).set_up()

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """docs/from-patroni.md on hosts with systemd, Debian's Patroni, etcd and HAProxy, while pgbench writes. Root."""
 import contextlib
+import re
 import time
 
 from manual import Procedures, blocks
-from patroni_hosts import REPLICATION_PASSWORD, UNIT, PatroniHosts
+from patroni_hosts import REPLICATION_PASSWORD, UNIT, PatroniHosts, SiteHosts
 from scenario import main
 from waiting import until
 
@@ -42,7 +43,7 @@ class FromPatroni(Procedures):
     def exchange(self, node, block):
         """Runs a block in which one manager takes the port of the health checks from the other."""
         path = "primary" if node.role() == "primary" else "replica"
-        ask = f"curl -sf http://{node.address}:8008/{path}"
+        ask = f"curl -sfk {self.cluster.api}://{node.address}:8008/{path}"
         for command in block:
             began = time.monotonic()
             self.enter(node, [command])
@@ -58,6 +59,14 @@ class FromPatroni(Procedures):
         self.assertNotIn(REPLICATION_PASSWORD, imported.err + primary.machine.read("/tmp/pgcm.toml"))
         self.enter(primary, install, stdin=f"*:*:*:replicator:{REPLICATION_PASSWORD}\n")
         return imported.err
+
+    def rehearse(self):
+        init, check = blocks(PAGE, "Rehearse")
+        primary, *standbys = self.primary_first()
+        line = self.join_line(self.at_terminal(primary, init))
+        for node in standbys:
+            self.enter(node, [line])
+        self.everywhere(check)
 
     def prepare(self):
         pause_and_init, _, check = blocks(PAGE, "Prepare the nodes")
@@ -237,6 +246,68 @@ class ThreeNodes(FromPatroni):
         bench.assert_unharmed(self)
         self.assertEqual(self.start_times()[primary.name], started)
         self.assert_check_finds()
+
+
+class Site(FromPatroni):
+    """Patroni 4, with what public configurations have."""
+    nodes, settings = 2, {"synchronous_mode": "true", "synchronous_mode_strict": "true"}
+
+    def make_cluster(self):
+        return SiteHosts(self.nodes, self.settings)
+
+    @staticmethod
+    def slots_on(node):
+        return dict(node.sql("SELECT slot_name, restart_lsn - '0/0' FROM pg_replication_slots"))
+
+    def ask(self, node, path):
+        return node.shell(f"curl -sSfk https://localhost:8008/{path}").expect(0)
+
+    def metric_names(self, node):
+        return set(re.findall(r"^(patroni_\w+)\{", self.ask(node, "metrics").out, re.M))
+
+    def test_1_takeover(self):
+        primary, standby = self.primary_first()
+        until("Patroni copies its slots", lambda: standby.role() and {"barman", "feed"} <= set(self.slots_on(standby)), 90)
+        self.cluster.wait_patroni(primary, True)
+        self.assertRegex(self.ask(primary, "patroni").json["patroni"]["version"], r"^4\.")
+        type(self).patroni_metrics = self.metric_names(primary) | self.metric_names(standby)
+        with self.unnoticed("takeover"):
+            self.convert()
+            self.rehearse()
+            self.assertNotIn("pause", self.ask(primary, "patroni").json)
+            self.prepare()
+            self.hand_over()
+        self.assert_check_finds("sync_strict_short")
+        for node in self.cluster:
+            shown = node.shell("sudo pgcm config show --json").expect(0).json
+            self.assertCountEqual(shown["lease"]["etcd"], [f"http://{endpoint}" for endpoint in self.cluster.etcd])
+            self.assertEqual(shown["serve"]["cert"], f"/etc/patroni/{node.name}.pem")
+            self.assertEqual(node.value("SHOW max_wal_senders"), "5")
+
+    def test_2_no_slot_stays_frozen(self):
+        primary, standby = self.primary_first()
+        until("the logical copy is dropped", lambda: "feed" not in self.slots_on(standby))
+        before = self.slots_on(standby)["barman"]
+        for number in range(3):
+            primary.sql(f"CREATE TABLE filler{number} ()")
+            primary.sql("SELECT pg_switch_wal()")
+        primary.sql("SELECT pg_replication_slot_advance('barman', pg_current_wal_flush_lsn())")
+        until("the physical copy advances", lambda: self.slots_on(standby)["barman"] > before)
+        self.assertIn("feed", self.slots_on(primary))
+
+    def test_3_the_api(self):
+        for node in self.cluster:
+            members = self.ask(node, "cluster").json["members"]
+            self.assertEqual([member["host"] for member in members], [one.address for one in self.cluster])
+            self.assertTrue(self.ask(node, "config").json["synchronous_mode_strict"])
+            self.assertIn("patroni_xlog_location", self.patroni_metrics)
+            self.assertEqual(self.patroni_metrics - self.metric_names(node), set())
+        primary, standby = self.primary_first()
+        self.ask(standby, f"replica?tag_dc=dc-{standby.name}")
+        standby.shell(f"curl -sfk https://localhost:8008/replica?tag_dc=dc-{primary.name}").expect(22)
+
+    def test_4_failover_without_the_first_endpoint(self):
+        self.assertEqual(self.fail_over(), set())
 
 
 if __name__ == "__main__":

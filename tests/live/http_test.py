@@ -11,6 +11,7 @@ import time
 import unittest
 
 from cluster import CALM_LEASE, PGCM, SOURCE
+from patroni_hosts import package_of_debian_13
 from processes import run
 from scenario import Scenario, main
 from waiting import PATIENCE, until
@@ -18,7 +19,8 @@ from waiting import PATIENCE, until
 HEALTH = ["/", "/primary", "/read-write", "/master", "/leader", "/replica", "/standby", "/read-only", "/synchronous", "/sync",
           "/read-only-sync", "/quorum", "/read-only-quorum", "/standby-leader", "/asynchronous", "/async", "/health", "/liveness",
           "/readiness"]
-GUARDED = ["/status", "/view", "/decision", "/alerts", "/patroni", "/cluster", "/history", "/recent", "/metrics"]
+GUARDED = ["/status", "/view", "/decision", "/alerts", "/patroni", "/cluster", "/config", "/history", "/recent",
+           "/metrics"]
 
 
 class Answer:
@@ -128,6 +130,33 @@ class Http(Scenario):
         members = {member["name"]: member for member in curl(f"http://{other.http}/cluster").json["members"]}
         self.assertEqual(members[primary.name]["role"], "leader")
         self.assertEqual({members[node.name]["state"] for node in (sync, other)}, {"streaming"})
+
+    def test_check_patroni(self):
+        primary, sync, other = self.settle()
+        root = self.cluster.dir / "check_patroni"
+        for name in ("check-patroni", "python3-nagiosplugin"):
+            run("dpkg-deb", "-x", package_of_debian_13(name), root).expect(0)
+
+        def check(node, *words):
+            return run("env", f"PYTHONPATH={root}/usr/lib/python3/dist-packages", "no_proxy=*", "/usr/bin/python3",
+                       "-B", root / "usr/bin/check_patroni", "-e", f"http://{node.http}", *words)
+
+        for node in (primary, other):
+            self.assertIn(" healthy_replica=2", check(node, "cluster_has_replica", "--critical", "2:").expect(0).out)
+            self.assertIn("healthy_members=3", check(node, "cluster_node_count").expect(0).out)
+            for name in ("cluster_has_leader", "cluster_is_in_maintenance", "node_is_alive"):
+                check(node, name).expect(0)
+        check(primary, "node_is_primary").expect(0)
+        check(sync, "node_is_primary").expect(2)
+        check(sync, "node_is_replica").expect(0)
+        check(primary, "cluster_config_has_changed", "--hash", "other").expect(2)
+
+        check(other, "node_is_pending_restart").expect(0)
+        other.sql("ALTER SYSTEM SET max_files_per_process = 999")
+        self.addCleanup(other.sql, "SELECT pg_reload_conf()")
+        self.addCleanup(other.sql, "ALTER SYSTEM SET max_files_per_process = 1000")
+        other.sql("SELECT pg_reload_conf()")
+        until("the pending restart is reported", lambda: check(other, "node_is_pending_restart").code == 2)
 
     def test_documents_hold_no_secret(self):
         primary, _, _ = self.settle()

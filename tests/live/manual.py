@@ -62,7 +62,7 @@ class Procedures(Scenario):
         self.assertIn("acknowledged commit is", self.status(primary)["guarantee"]["text"])
 
     def join_line(self, screen):
-        return re.search(r"echo \w+ \| sudo pgcm join \S+", screen).group(0)
+        return re.search(r"echo \w+ \| sudo pgcm join \S+( --before-pause)?", screen).group(0)
 
     def status(self, node):
         return node.shell("sudo pgcm status --json").json

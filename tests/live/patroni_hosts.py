@@ -2,9 +2,12 @@
 import csv
 import json
 import re
+import subprocess
 
 from debian import NETWORK, DebianCluster
+from host_image import SOURCE
 from pgbench import APP, Pgbench, create_application
+from servers import debian_packages
 from systemd_host import Host
 from waiting import until
 
@@ -32,6 +35,7 @@ listen standbys
 
 class PatroniHosts(DebianCluster):
     """`settings` are set in the running cluster, so they are not in bootstrap.dcs. `tags` are by node."""
+    check, api = "check port 8008", "http"
 
     def __init__(self, nodes, settings, tags=None):
         self.balancer = None
@@ -66,11 +70,15 @@ class PatroniHosts(DebianCluster):
         # As the template's comment says, to admit clients and pg_rewind.
         node.shell(rf"sed -i 's/^#\(      - host    all  \)/\1/' {PATRONI_YML}").expect(0)
         node.shell(f"cat >>{PATRONI_YML}", stdin=f"tags: {json.dumps(tags)}\n").expect(0)
+        self._customize(node)
         node.shell(f"systemctl enable --now {UNIT}").expect(0)
+
+    def _customize(self, node):
+        """Before its Patroni starts."""
 
     def _start_haproxy(self):
         example = self.balancer.read("/usr/share/doc/patroni/examples/haproxy.cfg")
-        servers = "".join(f"    server {node.name} {node.address}:5432 maxconn 100 check port 8008\n" for node in self)
+        servers = "".join(f"    server {node.name} {node.address}:5432 maxconn 100 {self.check}\n" for node in self)
         text = re.sub(r"^ *server .*\n", "", example, flags=re.M) + servers + STANDBYS + servers
         self.balancer.put("/etc/haproxy/haproxy.cfg", text)
         self.balancer.shell("systemctl start haproxy").expect(0)
@@ -81,7 +89,7 @@ class PatroniHosts(DebianCluster):
     def members(self):
         """Patroni's role for each member that runs."""
         rows = json.loads(self.patronictl("list --format json"))
-        return {row["Member"]: row["Role"] for row in rows if row["State"] == "running"}
+        return {row["Member"]: row["Role"] for row in rows if row["State"] in ("running", "streaming")}
 
     def wait_patroni(self, primary, synchronous):
         def complete():
@@ -116,3 +124,44 @@ class PatroniHosts(DebianCluster):
         if self.balancer is not None:
             self.balancer.power_off()
         super().remove()
+
+
+def package_of_debian_13(name):
+    folder = debian_packages("trixie", ("patroni", "check-patroni", "python3-nagiosplugin"),
+                             SOURCE / "build/servers", "patroni")
+    file, = folder.glob(f"{name}_*.deb")
+    return file
+
+
+# What public configurations have, and Debian's template has not.
+CUSTOMIZE = """
+import sys, yaml
+path, address, name = sys.argv[1:]
+settings = yaml.safe_load(open(path))
+settings["etcd3"] = {"host": address + ":2379"}
+settings["restapi"].update(certfile=f"/etc/patroni/{name}.pem", keyfile=f"/etc/patroni/{name}.pem")
+settings["tags"] = {"dc": "dc-" + name}
+settings["ctl"] = {"insecure": True}
+settings["postgresql"]["parameters"]["unix_socket_directories"] = ".,/var/run/postgresql"
+dcs = settings["bootstrap"]["dcs"]
+dcs["loop_wait"] = 2
+dcs["postgresql"]["parameters"] = {"max_wal_senders": 5, "max_replication_slots": 6, "wal_level": "logical"}
+dcs["slots"] = {"barman": {"type": "physical"},
+                "feed": {"type": "logical", "database": "postgres", "plugin": "test_decoding"}}
+yaml.safe_dump(settings, open(path, "w"))
+"""
+
+
+class SiteHosts(PatroniHosts):
+    """Debian 13's Patroni 4. Each node names only its own member of etcd, and has a certificate of its own name."""
+    check, api = "check port 8008 check-ssl verify none", "https"
+
+    def _customize(self, node):
+        certificate = f"/etc/patroni/{node.name}.pem"
+        with open(package_of_debian_13("patroni"), "rb") as package:
+            subprocess.run([*node.machine.enter, "sh", "-ec", "rm -r /usr/lib/python3/dist-packages/patroni*; "
+                            "cat >/tmp/patroni.deb; dpkg-deb --fsys-tarfile /tmp/patroni.deb | tar -x -C / ./usr/bin "
+                            "./usr/lib/python3"], stdin=package, check=True, timeout=60)
+        node.shell(f"openssl req -x509 -newkey rsa:2048 -nodes -subj /CN={node.name} -keyout {certificate} "
+                   f"-out {certificate} && chown postgres {certificate}").expect(0)
+        node.shell(f"python3 - {PATRONI_YML} {node.address} {node.name}", stdin=CUSTOMIZE).expect(0)

@@ -101,21 +101,19 @@ def fetch_sources(names, place):
     _fetch("deb-src", None, ("source", "--download-only"), names, place)
 
 
-def _packages(version, cache):
-    """The folder with the packages of a version, fetched where they are not there yet. Two tests may want them at once."""
+def debian_packages(release, names, cache, label):
+    """The folder with these packages of a release, fetched where they are not there yet. Two tests may want them at once."""
     Path(cache).mkdir(parents=True, exist_ok=True)
     with open(Path(cache) / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        source = SOURCES[version]
-        names = source.packages(version)
-        place = Path(cache) / f"debian-{source.release}-{version}"
+        place = Path(cache) / f"debian-{release}-{label}"
         listed = place / "complete"
         if listed.exists() and listed.read_text().split() == list(names):
             return place
         place.mkdir(parents=True, exist_ok=True)
         for old in place.iterdir():
             old.unlink()
-        _fetch("deb", source.release, ("download",), names, place)
+        _fetch("deb", release, ("download",), names, place)
         listed.write_text("\n".join(names) + "\n")  # last: what was broken off is fetched again
         return place
 
@@ -168,5 +166,5 @@ def unpack(version, cache, place):
     bin_dir = root / f"usr/lib/postgresql/{version}/bin"
     if not root.exists():
         root.mkdir()
-        _unpack_debian(_packages(version, cache), root, bin_dir)
+        _unpack_debian(debian_packages(source.release, source.packages(version), cache, version), root, bin_dir)
     return bin_dir

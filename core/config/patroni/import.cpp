@@ -153,9 +153,6 @@ class Conversion {
     void convert_lease() {
         draft_.section("[lease]");
         const bool has_etcd = convert_etcd(file_, draft_);
-        if (const auto ttl = amount("ttl"))
-            draft_.set_text("ttl", fmt::format("{}s", *ttl),
-                            "ttl; without this line, failovers wait for " + print_duration(Lease{}.ttl));
         if (file_.peek("watchdog.mode") == "required" && file_.text("watchdog.mode"))
             draft_.set_text("watchdog", file_.text("watchdog.device").value_or("/dev/watchdog"), "watchdog.device");
 

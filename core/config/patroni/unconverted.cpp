@@ -22,8 +22,8 @@ constexpr auto advices = std::to_array<Advice>({
      "no longer run; rewrite them for hooks.on_event, which gets the event as JSON"},
     {"postgresql.pre_promote", "may hold a password or shell characters; copy it to hooks.before_promote"},
     {"slots ignore_slots member_slots_ttl",
-     "pgcm keeps only the slots of its nodes. Others stay on the present primary and are lost in a failover, except "
-     "logical failover slots of PostgreSQL 17 and later"},
+     "pgcm keeps each physical slot of the primary on the standbys. It drops their copies of logical slots, which are "
+     "then lost in a failover, except the failover slots of PostgreSQL 17 and later"},
     {"citus", "pgcm does not update Citus's list of nodes after a failover"},
     {"tags.replicatefrom postgresql.recovery_conf.recovery_min_apply_delay",
      "pgcm never promotes a cascading or delayed standby; to accept that, set node.follows or node.delay"},
@@ -49,8 +49,8 @@ constexpr auto advices = std::to_array<Advice>({
      "postgresql.pg_clonecluster postgresql.pgbackrest postgresql.barman postgresql.wal_e "
      "postgresql.remove_data_directory_on_rewind_failure postgresql.remove_data_directory_on_diverged_timelines",
      "pgcm clones with pg_basebackup when it cannot rewind; see rejoin.methods"},
-    {"loop_wait retry_timeout primary_stop_timeout master_stop_timeout postgresql.pg_ctl_timeout",
-     "pgcm has timeouts of its own in [timing]"},
+    {"ttl loop_wait retry_timeout primary_stop_timeout master_stop_timeout postgresql.pg_ctl_timeout",
+     "pgcm has timeouts of its own in [timing] and [lease]"},
     {"check_timeline failsafe_mode", "not needed: pgcm always compares timelines, and the nodes are voters"},
     {"pause", "pgcm has its own: pgcm pause"},
     {"namespace", "pgcm's keys in etcd are under /pgcm/"},

@@ -105,7 +105,7 @@ TEST(PatroniImport, converts_the_file_of_one_node) {
     EXPECT_EQ(config.server.config_file, "/etc/postgresql/15/main/postgresql.conf");
     EXPECT_EQ(Conninfo::parse(config.server.replication_conninfo)->get("passfile"), "/var/lib/postgresql/.pgpass");
     EXPECT_EQ(config.server.slot, "{node}");
-    EXPECT_EQ(config.lease.ttl, 30s);
+    EXPECT_EQ(config.lease.ttl, Lease{}.ttl);
     EXPECT_EQ(config.policy.max_lag_bytes, 1048576U);
     EXPECT_EQ(config.policy.sync_mode, SyncMode::off);
     EXPECT_EQ(config.serve.listen, std::vector<std::string>{"10.0.0.1:8008"});
@@ -140,15 +140,16 @@ TEST(PatroniImport, names_the_local_node_only_where_the_host_name_does_not) {
 }
 
 TEST(PatroniImport, the_dynamic_configuration_replaces_bootstrap_dcs) {
-    const auto outcome = converted({"ttl: 45\npostgresql: {use_slots: false, use_pg_rewind: no}", node_file});
-    EXPECT_EQ(outcome.config.lease.ttl, 45s);
+    const auto outcome =
+        converted({"maximum_lag_on_failover: 45\npostgresql: {use_slots: false, use_pg_rewind: no}", node_file});
+    EXPECT_EQ(outcome.config.policy.max_lag_bytes, 45U);
     EXPECT_FALSE(outcome.config.policy.max_lag_bytes);
     EXPECT_EQ(outcome.config.server.slot, "");
     EXPECT_EQ(outcome.config.server.methods.size(), 1U);
     EXPECT_TRUE(outcome.warns("bootstrap.dcs.ttl: the dynamic configuration has replaced them"));
     EXPECT_FALSE(outcome.warns("show-config"));
     // Patroni ignores a cluster-wide key at the top of a node's file.
-    EXPECT_TRUE(converted({bare_file + "ttl: 99"}).warns("ttl: no equivalent"));
+    EXPECT_TRUE(converted({bare_file + "maximum_lag_on_failover: 9"}).warns("on_failover: no equivalent"));
 }
 
 TEST(PatroniImport, takes_the_other_nodes_from_a_list_or_from_their_files) {
@@ -197,7 +198,10 @@ TEST(PatroniImport, converts_tags) {
     const auto promotable = with("{replicatefrom: p2, rack: 7}");
     EXPECT_EQ(promotable.config.nodes[0].follows, "");
     EXPECT_TRUE(promotable.warns("tags.replicatefrom: pgcm never promotes"));
-    EXPECT_TRUE(promotable.warns("tags.rack: no equivalent"));
+    EXPECT_EQ(promotable.config.nodes[0].tags, "rack=7");
+    const auto custom = with("{dc: a, ssd: Yes, one: 1, list: 'a,b', nostream: true}");
+    EXPECT_EQ(custom.config.nodes[0].tags, "dc=a,one=1,ssd=true");
+    EXPECT_TRUE(custom.warns("tags.list, tags.nostream: no equivalent"));
 
     const auto delayed = replaced(bare_file, "p1}", "p1, recovery_conf: {recovery_min_apply_delay: 90min}}");
     EXPECT_EQ(converted({delayed + "tags: {nofailover: true}", second_member}).config.nodes[0].delay, 90min);
@@ -257,10 +261,11 @@ TEST(PatroniImport, rejects_wrong_values_and_files) {
     expect_error({replaced(bare_file, "p1}", "'u:s3cret@p1:5432'}")}, "is not a valid HOST:PORT");
     expect_error({bare_file + "etcd3: {hosts: 'a:99999'}"}, "etcd3.hosts is not a valid");
     expect_error({bare_file + "tags: {nofailover: s3cret}"}, "tags.nofailover must be true or false");
-    expect_error({bare_file, "ttl: 30s"}, "file2: ttl must be a whole number");
-    expect_error({bare_file, "ttl: {a: 1}"}, "must be a single value");
-    expect_error({bare_file, "ttl: -1"}, "must not be negative");
-    expect_error({bare_file, "ttl: 1"}, "lease.ttl");
+    const std::string timeout = "ttl: 30\nprimary_start_timeout: ";
+    expect_error({bare_file, timeout + "30s"}, "file2: primary_start_timeout must be a whole number");
+    expect_error({bare_file, timeout + "{a: 1}"}, "must be a single value");
+    expect_error({bare_file, timeout + "-1"}, "must not be negative");
+    expect_error({bare_file, timeout + "999999"}, "timing.primary_start_timeout");
     expect_error({bare_file, "ttl: 30\nstandby_cluster: {host: a}"}, "cannot run a cluster without a primary");
     expect_error({bare_file, bare_file}, "is the same as in file1");
     expect_error({bare_file, three_members}, "file2: scope differs");
