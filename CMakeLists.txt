@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(pgcm VERSION 0.1.0 LANGUAGES CXX DESCRIPTION "Automatic failover for PostgreSQL streaming replication")
+project(pgcm VERSION 0.2.0 LANGUAGES CXX DESCRIPTION "Automatic failover for PostgreSQL streaming replication")
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -33,6 +33,7 @@ pgcm_room(upgrade   bootstrap)
 pgcm_room(backup    upgrade)
 target_link_libraries(pgcm_etcd PRIVATE OpenSSL::SSL OpenSSL::Crypto)
 
+pgcm_embed_commit()
 file(GLOB cmd_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cmd/*.cpp)
 if(WIN32)
     enable_language(RC)
@@ -41,7 +42,8 @@ else()
     list(APPEND cmd_sources cmake/arc4random.cpp)
 endif()
 add_executable(pgcm ${cmd_sources})
-target_link_libraries(pgcm PRIVATE pgcm_agent pgcm_backup pgcm_bootstrap pgcm_commands pgcm_preflight CLI11::CLI11)
+target_link_libraries(pgcm PRIVATE pgcm_agent pgcm_backup pgcm_bootstrap pgcm_commands pgcm_preflight pgcm_commit
+    CLI11::CLI11)
 target_compile_definitions(pgcm PRIVATE PGCM_VERSION="${PROJECT_VERSION}")
 set_target_properties(pgcm PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 # Starting is most of what a short command costs: libstdc++ as a shared library has 4,000 symbols to be looked up then.

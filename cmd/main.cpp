@@ -5,6 +5,7 @@
 #include "exit.hpp"
 #include "hba.hpp"
 #include "model/instance_hint.hpp"
+#include "model/version.hpp"
 #include "options.hpp"
 #include "os/guard.hpp"
 #include "os/host.hpp"
@@ -60,7 +61,7 @@ int end_of_parsing(const CLI::App& app, const CLI::ParseError& error) {
 }
 
 std::string version_text() {
-    std::string text = "pgcm " PGCM_VERSION;
+    std::string text = "pgcm " PGCM_VERSION "\ncommit " + std::string{built_commit()};
     for (const auto& library : library_versions()) text += "\n" + library;
     return text;
 }

@@ -128,7 +128,7 @@ std::string Agent::status_message() const {
         message = failover::with_unreachable_witnesses(std::move(message), *last_view_);
         message = failover::with_host_alerts(std::move(message), alerts, *last_view_);
     }
-    return failover::with_protocol_version(std::move(message));
+    return failover::with_protocol_version(with_agent_version(std::move(message)));
 }
 
 void Agent::learn(failover::Learned learned) {

@@ -4,11 +4,8 @@
 #include <charconv>
 #include <cmath>
 
+#include "model/version.hpp"
 #include "output/json_fields.hpp"
-
-#ifndef PGCM_VERSION
-#error "the build says which version this is"
-#endif
 
 namespace pgcm::http {
 namespace {
@@ -269,7 +266,7 @@ std::string patroni_json(const LocalStatus& local_status) {
         if (node->system_identifier) out["database_system_identifier"] = std::to_string(*node->system_identifier);
     }
     if (local_status.paused()) out["pause"] = true;
-    Json about{{"version", patroni_api_version}, {"pgcm_version", PGCM_VERSION}};
+    Json about{{"version", patroni_api_version}, {"pgcm_version", release_version()}};
     if (local_status.snapshot() != nullptr) {
         const auto& view = local_status.snapshot()->seen().view;
         about["scope"] = view.cluster;

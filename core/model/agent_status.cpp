@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "model/promise.hpp"
+#include "model/version.hpp"
 
 namespace pgcm {
 namespace {
@@ -72,6 +73,17 @@ std::vector<std::string_view> status_messages(const NodeName& node, const View& 
             messages.emplace_back(found->second);
     }
     return messages;
+}
+
+std::string with_agent_version(std::string message) {
+    return with_status_value(std::move(message), "version", release_version());
+}
+
+std::string_view agent_version(const NodeName& node, const View& view) {
+    const auto messages = status_messages(node, view);
+    if (messages.empty()) return {};
+    const auto version = status_value(messages.front(), "version");
+    return version.empty() ? "0.1.0" : version;  // which did not tell it
 }
 
 std::string with_resumed(std::string message, WallTime since) {

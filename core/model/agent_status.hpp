@@ -23,6 +23,10 @@ std::string_view status_value(std::string_view message, std::string_view key);
 // The status message of that node's agent, as each server of the cluster shows it. They point into the view.
 std::vector<std::string_view> status_messages(const NodeName& node, const View& view);
 
+std::string with_agent_version(std::string message);
+// Empty: no server shows that agent.
+std::string_view agent_version(const NodeName& node, const View& view);
+
 // PROTOCOL.md, "Pause": the pause that begins at `since` is over for the agent with this status message.
 std::string with_resumed(std::string message, WallTime since);
 bool reports_resumed(const NodeName& node, const Pause& pause, const View& view);

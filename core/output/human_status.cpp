@@ -1,3 +1,4 @@
+#include "model/agent_status.hpp"
 #include "output/backup_window.hpp"
 #include "output/human.hpp"
 #include "output/summary.hpp"
@@ -110,6 +111,20 @@ std::string backup_line(const View& view, const Style& style) {
     return "\n" + labelled("backup", window->from ? Paint::good : Paint::warn, words(*window, view.taken_at), style);
 }
 
+// Only while they differ.
+std::string versions_line(const View& view, const Style& style) {
+    std::map<std::string_view, std::vector<const Observation*>> nodes_by_version;
+    for (const auto* node : view.servers())
+        if (const auto release = agent_version(node->node, view); !release.empty())
+            nodes_by_version[release].push_back(node);
+    if (nodes_by_version.size() < 2) return "";
+
+    std::string text;
+    for (const auto& [release, nodes] : nodes_by_version)
+        text += (text.empty() ? "" : "; ") + printable(release) + " on " + names_of(nodes);
+    return "\n" + labelled("agents", Paint::warn, text, style);
+}
+
 std::string alert_lines(Alerts alerts, bool login_failed, const Style& style) {
     // Nothing is known of roles and votes then.
     if (login_failed)
@@ -130,7 +145,7 @@ std::string status_table(const View& view, const Alerts& alerts, Verdict verdict
     const auto operation =
         view.operation ? "\n" + labelled("operation", Paint::warn, words(*view.operation, view.taken_at), style) : "";
     return head_line(view, verdict, style) + "\n" + nodes_table(view, style) + votes_table(view, policy, style) +
-           operation + backup_line(view, style) + inventory_tables(view, style) +
+           operation + backup_line(view, style) + versions_line(view, style) + inventory_tables(view, style) +
            alert_lines(alerts, is_shut_out(view, verdict), style);
 }
 

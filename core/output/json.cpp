@@ -1,5 +1,6 @@
 #include "output/json.hpp"
 
+#include "model/agent_status.hpp"
 #include "model/assert.hpp"
 #include "output/backup_window.hpp"
 #include "output/json_fields.hpp"
@@ -118,6 +119,7 @@ std::string status_json(const View& view, const Alerts& alerts, Verdict verdict,
         node["streaming"] = seen.streaming;
         node["copies_by"] = text_or_null(seen.copies_by);
         node["sync_state"] = JsonFields::bare(seen.sync);
+        node["agent_version"] = text_or_null(agent_version(servers[i]->node, view));
     }
     const auto serving = primaries_of(view);
     Json out{{"schema", "pgcm.status/1"},

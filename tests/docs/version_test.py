@@ -22,13 +22,15 @@ LIBRARIES = {
 
 class Version(unittest.TestCase):
     def setUp(self):
-        self.first, *rest = told.output(told.PGCM, "--version").splitlines()
+        self.first, self.commit, *rest = told.output(told.PGCM, "--version").splitlines()
         self.libraries = dict(line.split(" ") for line in rest)
         self.assertEqual(len(self.libraries), len(rest))
 
     def test_form(self):
         version = re.search(r"project\(pgcm VERSION (\S+)", told.read("CMakeLists.txt")).group(1)
         self.assertEqual(self.first, f"pgcm {version}")
+        self.assertRegex(self.commit, r"^commit ([0-9a-f]{8}|unknown)$")
+        self.assertIn(f"\n## {version}", told.read("CHANGELOG.md"))
         for name, version in self.libraries.items():
             self.assertRegex(version, r"^\d+(\.\d+){1,2}$", name)
         self.assertEqual(told.output(told.PGCM, "-V"), told.output(told.PGCM, "status", "--version"))

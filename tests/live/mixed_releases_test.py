@@ -38,6 +38,8 @@ class MixedReleases(Scenario):
                 upgrade(node)
                 self.assertTrue(runs_installed_program(node), node.log())
                 self.assertIs(self.cluster.healthy(), primary)
+                upgraded = [row["agent_version"] != "0.1.0" for row in self.cluster.status(node)["nodes"]]
+                self.assertEqual(upgraded, [one.name <= node.name for one in self.cluster])
                 clients.wait_rows(20, primary)
                 self.fail_over(clients)
 

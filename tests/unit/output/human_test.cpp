@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "golden.hpp"
+#include "model/agent_status.hpp"
+#include "model/version.hpp"
 #include "output/summary.hpp"
 #include "output/units.hpp"
 #include "samples.hpp"
@@ -212,6 +214,21 @@ TEST(NodeSummary, LagNeedsAPrimaryAndAPosition) {
     view.nodes[1].received.reset();
     view.nodes[1].replayed.reset();
     EXPECT_EQ(summary_of(view, view.nodes[1]).lag_bytes, std::nullopt);
+}
+
+TEST(StatusTable, ListsTheAgentsVersionsWhileTheyDiffer) {
+    auto view = samples::healthy();
+    const auto table = [&] { return status_table(view, {}, Verdict::healthy, Policy{}, Style{}); };
+    auto& messages = view.nodes[0].rules;
+    messages[agent_session(view.nodes[0].node)] = with_agent_version("rules");
+    messages[agent_session(view.nodes[1].node)] = with_agent_version("rules");
+    EXPECT_EQ(table().find("agents"), std::string::npos) << table();
+    EXPECT_EQ(agent_version(view.nodes[2].node, view), "");
+
+    messages[agent_session(view.nodes[2].node)] = "rules | protocol=2";
+    const auto expected = "0.1.0 on " + view.nodes[2].node.str() + "; " + std::string{release_version()} + " on " +
+                          view.nodes[0].node.str() + ", " + view.nodes[1].node.str() + "\n";
+    EXPECT_NE(table().find(expected), std::string::npos) << table();
 }
 
 TEST(NodeSummary, IdleStandbyHasNoReplayDelay) {
