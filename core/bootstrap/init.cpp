@@ -323,10 +323,18 @@ class Init {
         return fail(parsed.error());
     }
 
+    // With channel binding, the password proves that the TLS connection ends at the server.
+    Conninfo tls_options() const {
+        constexpr int first_with_channel_binding = 13;  // in libpq
+        return Conninfo{}
+            .set("sslmode", "require")
+            .set("channel_binding", major_version() >= first_with_channel_binding ? "require" : "");
+    }
+
     std::string new_configuration(const std::string& node) const {
         using config::toml_readable;
         const bool has_standbys = !state_.standbys.empty();
-        const auto tls = Conninfo{}.set("sslmode", state_.has_tls ? "require" : "");
+        const auto tls = state_.has_tls ? tls_options() : Conninfo{};
         auto replication = Conninfo{}.set("user", "replicator").set("passfile", server_.passfile);
         // Existing standbys may have a stricter sslmode in their primary_conninfo, which this would override.
         if (!has_standbys) replication.merge(tls);

@@ -73,7 +73,11 @@ asio::awaitable<Answer<std::vector<Conninfo>>> split_by_address(Resolver& resolv
         const bool is_socket = host.empty() || host.front() == '/' || host.front() == '@';
         for (const auto& address : *addresses) {
             auto& target = targets.emplace_back(conninfo).set("host", host);
-            if (!is_socket) target.set("hostaddr", address);
+            // On a socket libpq ignores sslmode, but not channel_binding, which needs TLS.
+            if (is_socket)
+                target.set("channel_binding", "");
+            else
+                target.set("hostaddr", address);
             if (conninfo.get("port")) target.set("port", std::to_string(port));
         }
     }

@@ -116,6 +116,21 @@ class Bootstrap(Scenario):
         methods = dict(self.first.sql("SELECT rolname, split_part(rolpassword, ':', 1) FROM pg_authid"))
         self.assertEqual((methods["pgcm"], methods["replicator"]), ("SCRAM-SHA-256$16", "SCRAM-SHA-256$4096"))
 
+    def assert_impostor_is_refused(self, node):
+        """To the others, a server that asks for no password is like one that does not know it."""
+        def probed():
+            nodes = self.cluster.pgcm(self.first, "probe", "--json").json["nodes"]
+            return next(row for row in nodes if row["name"] == node.name)
+
+        hba = node.data / "pg_hba.conf"
+        original = hba.read_text()
+        hba.write_text("hostssl all pgcm all trust\n" + original)
+        node.sql("SELECT pg_reload_conf()")
+        until("the login is refused", lambda: "channel binding required" in (probed().get("message") or ""))
+        hba.write_text(original)
+        node.sql("SELECT pg_reload_conf()")
+        until("the login works", lambda: probed()["reach"] == "accepting")
+
     def test_members_only_and_tls(self):
         self.existing_server("CREATE ROLE app", ssl="on")
         line = self.cluster.init(self.first)
@@ -131,6 +146,8 @@ class Bootstrap(Scenario):
                 self.log_in(node, "pgcm", sslmode="disable")
         self.assertIn("sslmode=require", second.value("SHOW primary_conninfo"))
         self.assertRegex(second.toml.read_text(), f"conninfo = .*{second.host}.*sslmode=require")
+        self.assertIn("channel_binding=require", second.value("SHOW primary_conninfo"))
+        self.assert_impostor_is_refused(second)
 
         in_pgcm = {**self.first.superuser, "dbname": "pgcm"}
         self.assertEqual(self.first.sql("SELECT rolconfig FROM pg_roles WHERE rolname = 'pgcm_join'"), [(None,)])
