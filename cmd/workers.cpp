@@ -4,6 +4,8 @@
 #include "backup/backup_worker.hpp"
 #include "backup/orders.hpp"
 #include "backup/restore_host.hpp"
+#include "bootstrap/privileges.hpp"
+#include "bootstrap/sql.hpp"
 #include "commands/planned/worker.hpp"
 #include "config/load.hpp"
 #include "exit.hpp"
@@ -12,6 +14,8 @@
 #include "node/pooler/pause.hpp"
 #include "operation/blocking_cluster.hpp"
 #include "options.hpp"
+#include "upgrade/layout.hpp"
+#include "upgrade/survey.hpp"
 #include "upgrade/workers.hpp"
 
 namespace pgcm::cmd {
@@ -41,6 +45,11 @@ Result<void> work_on_upgrade_or_restore(const config::Config& config) {
                                                         : upgrade::work_on_upgrade(config);
 }
 
+Result<void> update_local_privileges(const config::Config& config) {
+    (void)bootstrap::clear_postgres_environment();
+    return upgrade::present_copy(config).and_then(upgrade::running_server).and_then(bootstrap::update_privileges);
+}
+
 boost::asio::awaitable<bool> pause_anyway(node::PoolerPause& pause) {
     co_await pause.begin_anyway();
     co_return true;
@@ -55,6 +64,8 @@ std::optional<Result<int>> run_worker(std::string_view command, const std::strin
         return node_configuration(config_file).and_then(work_on_upgrade_or_restore).map(exit_code);
     if (command == node::backup_worker_command)
         return node_configuration(config_file).and_then(backup::work_on_backups).map(exit_code);
+    if (command == node::privileges_command)
+        return node_configuration(config_file).and_then(update_local_privileges).map(exit_code);
     if (command == node::upgrade_order_command) return answer_upgrade_order(config_file);
     return std::nullopt;
 }

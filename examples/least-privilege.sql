@@ -59,7 +59,9 @@ BEGIN;
 GRANT pg_monitor TO pgcm;
 
 -- Agents exchange their status through pg_stat_activity.query.
-ALTER ROLE pgcm SET track_activities = on;
+-- Only once: it would collide with an agent that writes a setting of the role at the same moment.
+SELECT 'ALTER ROLE pgcm SET track_activities = on'
+ WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'pgcm' AND 'track_activities=on' = ANY (rolconfig)) \gexec
 
 -- To promote the server, to reload a changed setting, to resume a paused replay, and to shorten a switchover.
 GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_reload_conf(), pg_wal_replay_resume(),

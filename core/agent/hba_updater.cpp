@@ -8,6 +8,7 @@
 #include "agent/source_addresses.hpp"
 #include "node/admin/key.hpp"
 #include "node/child_call.hpp"
+#include "node/privileges.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::agent {
@@ -17,6 +18,7 @@ constexpr milliseconds hba_timeout = 30s;
 constexpr milliseconds hba_poll_interval = 3s, hba_poll_interval_while_invited = 1s;
 // For changes that the database does not show: in the name service or the file itself.
 constexpr milliseconds hba_refresh_interval = 60s;
+constexpr milliseconds privileges_retry_interval = 1h;
 
 // Exists from a change of the file until the reload, so that the next agent reloads if this one is killed in between.
 std::string reload_marker_of(const node::HbaBlock& block) {
@@ -54,6 +56,7 @@ HbaUpdater::HbaUpdater(const asio::any_io_executor& executor, const config::Conf
       observer_(observer),
       clock_(clock),
       log_(log),
+      workers_(workers),
       session_(executor, observer.resolver()),
       admin_(executor, config, observer.resolver(), session_, clock, log, workers),
       timer_(executor),
@@ -153,6 +156,7 @@ asio::awaitable<void> HbaUpdater::update() {
     }
     if (!admission.is_primary) co_return;
     if (!changes.empty()) co_await store(std::move(changes), admission.is_protected);
+    co_await update_privileges();
 
     // An agent of an earlier release would neither be admitted nor be able to maintain the table.
     if (admission.can_be_protected && reports.all_members_sign && clock_.now() >= protection_due_at_) {
@@ -160,6 +164,25 @@ asio::awaitable<void> HbaUpdater::update() {
         (void)co_await admin_.run_as_superuser(
             std::string{node::protect_addresses_sql});  // the site may allow no such login
     }
+}
+
+asio::awaitable<void> HbaUpdater::update_privileges() {
+    if (workers_ == nullptr || !privileges_due_at_ || clock_.now() < *privileges_due_at_) co_return;
+    const auto outdated = co_await query(node::privileges_are_outdated_sql());
+    if (!outdated) co_return;
+    if (outdated->single() == "f") {
+        privileges_due_at_.reset();
+        co_return;
+    }
+
+    privileges_due_at_ = clock_.now() + privileges_retry_interval;
+    const auto updated = co_await workers_->update_privileges();
+    if (updated)
+        log_.say(node::Level::info, "admin", "updated the privileges of pgcm's role for this release");
+    else if (!stopped_)
+        log_.say(node::Level::warning, "admin",
+                 "could not update the privileges of pgcm's role: " + updated.error().what,
+                 {{"hint", "as a superuser, run least-privilege.sql of pgcm's examples"}});
 }
 
 asio::awaitable<void> HbaUpdater::refresh_admin_key() {

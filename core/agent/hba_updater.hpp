@@ -33,6 +33,7 @@ class HbaUpdater {
     Task<bool> was_set_up_by_init();
     Task<void> connect(postgres::Conninfo conninfo);
     Task<void> update();
+    Task<void> update_privileges();
     Task<void> refresh_admin_key();
     Task<void> store(std::string changes, bool as_superuser);
     Task<bool> apply(node::HbaBlock block);
@@ -46,6 +47,7 @@ class HbaUpdater {
     const monitor::Observer& observer_;
     const Clock& clock_;
     node::Log& log_;
+    node::WorkerLauncher* workers_;  // may be null
     postgres::Session session_;
     AdminService admin_;
     boost::asio::steady_timer timer_;
@@ -58,6 +60,7 @@ class HbaUpdater {
     node::NodeHosts member_sources_;  // of all members; they stay admitted while a member's agent is out of reach
     std::string admin_key_;           // empty: this host has none
     BootTime key_due_at_{}, protection_due_at_{};
+    std::optional<BootTime> privileges_due_at_ = BootTime{};  // empty: they are those of this release
     std::string last_warning_;
     bool has_schema_ = false, has_admin_schema_ = false;
     bool stopped_ = false;

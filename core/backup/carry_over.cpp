@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "bootstrap/privileges.hpp"
 #include "bootstrap/sql.hpp"
 #include "node/local_node.hpp"
 #include "postgres/role_settings.hpp"
@@ -30,13 +31,10 @@ constexpr std::array role_settings{postgres::mark_setting,    postgres::pause_se
 
 // The backup may be older than `pgcm init`, or than this release's privileges.
 Result<void> create_roles_and_schema(const bootstrap::HostServer& server) {
-    constexpr int first_without_superuser = 15;
-    const std::string variables = std::stoi(server.version) < first_without_superuser ? "\\set superuser yes\n" : "";
-    auto sql = std::string{bootstrap::schema_sql};
+    std::string sql;
     for (const auto setting : role_settings) sql += fmt::format("ALTER ROLE pgcm RESET {};", setting);
-    return bootstrap::run_psql_script(server, variables + std::string{bootstrap::roles_sql})
-        .and_then([&] { return query_row(server, sql); })
-        .map([](const auto&) {});
+    return bootstrap::update_privileges(server).and_then([&] { return query_row(server, sql); }).map([](const auto&) {
+    });
 }
 
 // Reserves WAL from the beginning of the timeline. A copy that was a primary before has slots already.

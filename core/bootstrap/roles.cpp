@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "bootstrap/invitation.hpp"
+#include "bootstrap/privileges.hpp"
 #include "bootstrap/sql.hpp"
 #include "node/hba_block.hpp"
 #include "os/clock.hpp"
@@ -92,8 +93,7 @@ Result<RolePlan> plan_roles(const HostServer& server, const std::set<std::string
 }
 
 Result<void> create_roles(const HostServer& server, const RolePlan& plan, const std::set<std::string>& hosts) {
-    const std::string variables = std::atoi(server.version.c_str()) < 15 ? "\\set superuser yes\n" : "";
-    if (auto created = run_psql_script(server, variables + std::string{roles_sql}); !created) return created;
+    if (auto created = update_privileges(server); !created) return created;
 
     // The file comes first: a password that was set and then lost would have to be reset by hand.
     if (auto stored = store_passwords(server, plan.passwords, hosts); !stored) return stored;
@@ -107,7 +107,7 @@ Result<void> create_roles(const HostServer& server, const RolePlan& plan, const 
         if (!verifier) return fail(verifier.error());
         sql += fmt::format("ALTER ROLE {} PASSWORD {};\n", role, literal(*verifier));
     }
-    if (auto done = query_as_superuser(server, sql + std::string{schema_sql}, "pgcm"); !done) return fail(done.error());
+    if (auto done = query_as_superuser(server, sql, "pgcm"); !done) return fail(done.error());
     return {};
 }
 

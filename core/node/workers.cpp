@@ -10,6 +10,7 @@ namespace {
 constexpr milliseconds marker_poll_interval = 50ms;
 // pg_upgrade --check connects to every database.
 constexpr milliseconds upgrade_order_timeout = std::chrono::hours{1};
+constexpr milliseconds privileges_timeout = 30s;
 
 }  // namespace
 
@@ -68,6 +69,15 @@ asio::awaitable<Result<std::string>> WorkerLauncher::run_upgrade_order(std::stri
     if (!outcome->ok()) co_return fail(pgcm::to_error(*outcome, invocation));
     // The reply of the admin channel is a list of fields.
     co_return unpack_result(outcome->output).map([](const std::string& answer) { return pack({answer}); });
+}
+
+asio::awaitable<Result<void>> WorkerLauncher::update_privileges() {
+    auto invocation = invocation_of(privileges_command);
+    invocation.timeout = privileges_timeout;
+    const auto outcome = co_await pgcm::run(invocation);
+    if (!outcome) co_return fail(outcome.error());
+    if (!outcome->ok()) co_return fail(pgcm::to_error(*outcome, invocation));
+    co_return Result<void>{};
 }
 
 void WorkerLauncher::supervise(const asio::any_io_executor& executor, bool is_held, std::function<void()> changed) {

@@ -14,7 +14,7 @@ namespace pgcm::node {
 inline constexpr std::string_view operation_worker_command = "internal-operation",
                                   upgrade_worker_command = "internal-upgrade",
                                   upgrade_order_command = "internal-upgrade-order",
-                                  backup_worker_command = "internal-backup";
+                                  backup_worker_command = "internal-backup", privileges_command = "internal-privileges";
 
 // While this file exists, the worker of an upgrade or a restore has work left, also across a reboot.
 inline std::string upgrade_marker(const std::string& state_dir) {
@@ -32,6 +32,8 @@ class WorkerLauncher {
     void start_backup();
     // Has a child process execute an order of `pgcm upgrade`, `backup` or `restore`, and returns its answer.
     boost::asio::awaitable<Result<std::string>> run_upgrade_order(std::string order);
+    // Has a child process update the grants and the schema on the local primary.
+    boost::asio::awaitable<Result<void>> update_privileges();
 
     void check_markers();  // blocks
     bool is_agent_held() const { return seen_.holds_agent; }

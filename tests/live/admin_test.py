@@ -96,6 +96,24 @@ class Admin(Scenario):
         self.pgcm("hba", "remove", TRUST.replace(" ", "\t "))
         self.assert_entries()
 
+    def test_agent_updates_the_privileges_of_an_earlier_release(self):
+        def in_pgcm(sql):
+            return ask({**self.cluster.primary().superuser, "dbname": "pgcm"}, sql, 10)
+
+        def restart_agents(release):
+            in_pgcm(f"COMMENT ON SCHEMA pgcm IS {release}")
+            self.cluster.end_agents(*self.cluster)
+            self.cluster.start_agents(*self.cluster)
+            self.cluster.healthy()
+
+        current = "SELECT to_regclass('pgcm.backup') IS NOT NULL, pg_has_role('pgcm', 'pg_signal_backend', 'MEMBER')"
+        in_pgcm("DROP TABLE pgcm.backup; REVOKE pg_signal_backend FROM pgcm")
+        restart_agents("'pgcm 0.10.0'")
+        self.pgcm("hba", "add", TRUST, "--dry-run")  # the agents have made a full round when they answer
+        self.assertEqual(in_pgcm(current), [(False, False)], "those of a later release stay")
+        restart_agents("NULL")
+        until("the privileges are current", lambda: in_pgcm(current) == [(True, True)])
+
     def test_invalid_entries(self):
         for entry in ("", f"{TRUST}\n{TRUST}", f"{TRUST} \\", "include other.conf", f"{TRUST} # END pgcm", 'host "a'):
             self.assert_hba_fails(["add", entry], 2, "invalid pg_hba.conf entry")
