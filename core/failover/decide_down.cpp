@@ -7,6 +7,7 @@
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/sickness.hpp"
+#include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 
 namespace pgcm::failover {
@@ -37,6 +38,20 @@ bool ends_shutdown(DecisionContext& context) {
     }
     context.act(ActionKind::fence, local.node);
     context.decision.fence_at = view.at;
+    return true;
+}
+
+// A start has not cured its logins, so its files are damaged. It may run and stream for ever, but it has no vote.
+bool rejoins_damaged_standby(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const bool fails_since_start =
+        is_system_error(local.sqlstate) && state.local_started_at && local.asked_at > *state.local_started_at;
+    const bool is_standby = view.host && view.host->directory_role == DataDirectoryRole::standby;
+    const auto* primary = leader(context);
+    if (!policy.managed || !fails_since_start || !is_standby || primary == nullptr) return false;
+
+    context.say(Rule::logins_fail, local.node, {{"sqlstate", local.sqlstate}, {"message", local.message}});
+    context.act(ActionKind::rejoin, primary->node);
     return true;
 }
 
@@ -283,7 +298,7 @@ void decide_down(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     keep_what_is_held(context);
     lets_lease_go(context);
-    if (ends_shutdown(context) || must_not_touch(context)) return;
+    if (ends_shutdown(context) || rejoins_damaged_standby(context) || must_not_touch(context)) return;
     const auto* primary = leader(context);
     if (view.host->rewinding) {
         context.say(Rule::broken_by_rewind, local.node);

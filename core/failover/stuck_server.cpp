@@ -58,7 +58,7 @@ bool stop_stuck_server(DecisionContext& context) {
     const bool is_down = local.reach != Reach::accepting;
     const bool runs = is_down && view.host->process == Process::running && view.host->looked_at >= context.down_since();
 
-    // One that fails again after a start is not restarted in a loop: gave_up_on() replaces a primary.
+    // One that fails again after a start is not restarted in a loop: a primary is replaced, a standby rejoins.
     const bool logins_fail = is_system_error(local.sqlstate) && !state.local_started_at && (runs || !is_down);
     const auto down_for = view.at - std::max(context.down_since(), state.local_started_at.value_or(BootTime{}));
     const bool standby_hangs = runs && local.reach == Reach::stalled && down_for >= policy.primary_start_timeout &&

@@ -71,6 +71,12 @@ class StuckServer(DefaultCluster):
         self.cluster.start_agents(standby)
         self.assert_restarted_after(standby, lambda node: node.freeze(), "has not responded")
 
+    def test_standby_that_a_restart_does_not_cure_is_rebuilt(self):
+        lost = self.standbys[0].data / "global" / "pg_filenode.map"
+        with self.application():
+            lost.unlink()
+            until("the file is back", lost.exists, 150)
+
     def test_primary_that_a_restart_does_not_cure_is_replaced(self):
         """After the restart PostgreSQL crashes in a loop, until timing.primary_start_timeout has passed."""
         with self.application() as clients:

@@ -25,7 +25,8 @@ void World::jam_server(FaultKind kind, int node) {
     if (s.witness || s.state != ServerState::up || host(node).paused > 0) return;
 
     s.stream_stalls = s.stream_stalls || kind == FaultKind::stall_stream;
-    s.logins_fail = s.logins_fail || kind == FaultKind::remove_shared_memory;
+    s.damaged = s.damaged || kind == FaultKind::damage_data;
+    s.logins_fail = s.logins_fail || s.damaged || kind == FaultKind::remove_shared_memory;
     if (kind != FaultKind::crash_postmaster) return;
     kill_server(node);
     s.orphaned = true;

@@ -99,7 +99,7 @@ void Agent::start_copy_of(int to, const std::function<void(const Error*)>& done)
     own.history = source.history;
     own.replayed = own.wal.size();
     own.standby_signal = true;
-    own.rewinding = false;
+    own.rewinding = own.damaged = false;
     own.upstream = to;
     own.names_itself = true;
     own.slots.assign(own.slots.size(), false);  // neither pg_rewind nor a clone leaves any

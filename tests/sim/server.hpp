@@ -50,6 +50,7 @@ struct Server {
     bool orphaned = false;                 // a backend of the dead postmaster still runs, and prevents a start
     bool shut_down = false;                // its last stop wrote a checkpoint
     bool logins_fail = false;              // its shared memory was removed
+    bool damaged = false;                  // a restart does not cure that, and ends the sessions that still worked
     unsigned life = 0;                     // counts starts and ends of the postmaster
     bool promoting = false;
 

@@ -57,6 +57,29 @@ TEST_F(StuckServer, OneWhoseLoginsFailIsRestartedOnce) {
     EXPECT_FALSE(plans(ActionKind::stop));
 }
 
+TEST_F(StuckServer, AStandbyThatAStartDoesNotCureRejoins) {
+    a().vote = Vote{called("a")};
+    c().vote = a().vote;
+    go_down(Reach::rejecting, "58P01");
+    state.local_started_at = b().asked_at - 1ms;
+    EXPECT_EQ(decide().actions, (std::vector{Action{ActionKind::rejoin, called("a")}}));
+    EXPECT_TRUE(says_rule(Rule::logins_fail));
+
+    const auto rejoins_after = [&](const auto& change) {
+        const auto before = std::tuple{view, state, policy};
+        change();
+        const bool rejoins = plans(ActionKind::rejoin);
+        std::tie(view, state, policy) = before;
+        return rejoins;
+    };
+    EXPECT_FALSE(rejoins_after([&] { state.local_started_at = b().asked_at; }));
+    EXPECT_FALSE(rejoins_after([&] { b().sqlstate = "57P03"; }));
+    EXPECT_FALSE(rejoins_after([&] { policy.managed = false; }));
+    EXPECT_FALSE(rejoins_after([&] { view.host->directory_role = DataDirectoryRole::primary; }));
+    EXPECT_FALSE(rejoins_after([&] { view.host.reset(); }));
+    EXPECT_FALSE(rejoins_after([&] { lose(a(), Reach::silent); }));
+}
+
 TEST_F(StuckServer, APrimaryKeepsItsLeaseMeanwhileAndIsFencedIfTheRestartDoesNotHelp) {
     lose(a(), Reach::silent);
     view.host->directory_role = DataDirectoryRole::primary;
