@@ -74,11 +74,12 @@ std::vector<Command> add_commands(CLI::App& app, Options& options) {
         for (const auto add : group) commands.emplace_back(add(app, options)).app->group(task);
     };
 
-    add_group("Set up the cluster", {add_init, add_join, add_witness, add_alter, add_remove, add_config});
+    add_group("Set up the cluster",
+              {add_init, add_join, add_witness, add_alter, add_remove, add_config, add_hand_back});
     add_group("Connect clients", {add_dsn, add_pooler, add_hba});
     add_group("Monitor", {add_status, add_history, add_elect, add_probe, add_serve});
     add_group("Plan work", {add_switchover, add_maintenance, add_pause, add_resume, add_restart, add_settings,
-                            add_upgrade, add_operation});
+                            add_rotate, add_upgrade, add_operation});
     add_group("Back up and restore", {add_backup, add_restore});
     add_group("Repair", {add_rebuild, add_follow, add_demote, add_promote, add_sync_standby, add_recover});
     add_group("Run the agent", {add_watch});

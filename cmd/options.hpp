@@ -93,6 +93,8 @@ Command add_operation(CLI::App& app, Options& options);
 Command add_upgrade(CLI::App& app, Options& options);
 Command add_backup(CLI::App& app, Options& options);
 Command add_restore(CLI::App& app, Options& options);
+Command add_rotate(CLI::App& app, Options& options);
+Command add_hand_back(CLI::App& app, Options& options);
 // Parts of `pgcm config`.
 Command add_config_monitor(CLI::App& config, Options& options);
 Command add_config_haproxy(CLI::App& config, Options& options);

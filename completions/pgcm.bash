@@ -31,7 +31,7 @@ _pgcm_files() {
 }
 
 _pgcm() {
-    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover maintenance pause resume sync-standby watch serve config history witness recover hba dsn pooler operation upgrade backup restore"
+    local commands="init join alter remove rebuild restart settings probe status elect promote demote follow switchover maintenance pause resume sync-standby watch serve config history witness recover hba dsn pooler operation upgrade backup restore rotate hand-back"
     local global="-c --config -I --instance --json --table -v --verbose -q --quiet --color --timeout -h --help -V --version"
     local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} command='' part='' config='' word i flags=''
     COMPREPLY=()
@@ -83,7 +83,7 @@ _pgcm() {
             init) flags="--cluster --http-port --address --name --pgdata --adopt --before-pause --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --restore --repository --options --program --stanza --every --full-every --to --to-point --timeline -n --dry-run -y --yes" ;;
             join) flags="--address --name --pgdata --before-pause -n --dry-run" ;;
             alter) flags="--addresses -n --dry-run" ;;
-            remove | rebuild | recover) flags="-n --dry-run -y --yes" ;;
+            remove | rebuild | recover | rotate | hand-back) flags="-n --dry-run -y --yes" ;;
             restart) flags="--rolling --pending -n --dry-run -y --yes" ;;
             settings) flags="--restart --reset -n --dry-run -y --yes" ;;
             probe) flags="-i --inventory" ;;

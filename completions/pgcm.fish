@@ -103,6 +103,8 @@ complete -c pgcm -n __pgcm_needs_command -a config -d 'Check, show, change, impo
 complete -c pgcm -n __pgcm_needs_command -a history -d 'Show the events and decisions of the local agent'
 complete -c pgcm -n __pgcm_needs_command -a witness -d 'Add or remove a server that only votes'
 complete -c pgcm -n __pgcm_needs_command -a recover -d 'Make the surviving nodes the cluster after the majority is lost'
+complete -c pgcm -n __pgcm_needs_command -a rotate -d 'Replace the passwords of the roles and the admin key'
+complete -c pgcm -n __pgcm_needs_command -a hand-back -d 'End the management of the local server'
 complete -c pgcm -n __pgcm_needs_command -a hba -d 'List or change the entries of pg_hba.conf on all nodes'
 complete -c pgcm -n __pgcm_needs_command -a dsn -d 'Print a connection string by which clients find the primary'
 complete -c pgcm -n __pgcm_needs_command -a pooler -d 'List, add or remove the PgBouncers that follow the primary'
@@ -195,12 +197,12 @@ complete -c pgcm -n '__pgcm_at restore' -l undo -d 'Return to the data from befo
 complete -c pgcm -n '__pgcm_at restore' -l finish -d 'Delete the kept data on all nodes'
 complete -c pgcm -n '__pgcm_at restore' -l abandon -d 'Leave a restore whose primary is lost'
 for command in init remove rebuild restart settings promote demote switchover maintenance pause recover upgrade 'config monitor' 'witness remove' 'hba add' 'hba remove' \
-    restore 'backup setup' 'backup off'
+    restore 'backup setup' 'backup off' rotate hand-back
     complete -c pgcm -n "__pgcm_at $command" -s y -l yes -d 'Do not prompt for confirmation'
 end
 for command in init join alter remove rebuild restart settings promote demote follow switchover maintenance pause resume sync-standby watch \
     recover operation upgrade 'config set' 'config unset' 'config monitor' 'config pgbouncer' 'witness add' 'witness remove' 'hba add' \
-    'hba remove' 'pooler add' 'pooler remove' restore 'backup setup' 'backup now' 'backup drill' 'backup off'
+    'hba remove' 'pooler add' 'pooler remove' restore 'backup setup' 'backup now' 'backup drill' 'backup off' rotate hand-back
     complete -c pgcm -n "__pgcm_at $command" -s n -l dry-run -d 'Show what would be done, without changing anything'
 end
 complete -c pgcm -n '__pgcm_at watch' -l once -d 'Run one iteration, for cron and timers'

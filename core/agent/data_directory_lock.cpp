@@ -7,13 +7,17 @@
 
 namespace pgcm::agent {
 
+std::string agent_lock_file(const std::string& data_dir) {
+    const auto directory = std::filesystem::path{real_place(data_dir)}.lexically_normal().string();
+    return parent_of(directory) + "/." + base_name(directory) + ".agent.lock";
+}
+
 Result<std::vector<FileLock>> lock_data_directory(const std::string& data_dir) {
     std::vector<FileLock> locks;
     if (data_dir.empty()) return locks;
 
-    const auto directory = std::filesystem::path{real_place(data_dir)}.lexically_normal().string();
-    const auto lock_file = parent_of(directory) + "/." + base_name(directory) + ".agent.lock";
-    std::array attempts{FileLock::take(lock_file, "watch"), FileLock::take_directory(directory)};
+    std::array attempts{FileLock::take(agent_lock_file(data_dir), "watch"),
+                        FileLock::take_directory(real_place(data_dir))};
     for (auto& lock : attempts) {
         if (lock)
             locks.push_back(std::move(*lock));

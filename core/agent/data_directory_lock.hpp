@@ -12,5 +12,6 @@ namespace pgcm::agent {
 // itself, which covers mount points and a parent that is not writable. Neither is possible for a directory that only a
 // container sees; the result is then empty. Error: busy, if another agent has either lock. Blocks.
 Result<std::vector<FileLock>> lock_data_directory(const std::string& data_dir);
+std::string agent_lock_file(const std::string& data_dir);
 
 }  // namespace pgcm::agent

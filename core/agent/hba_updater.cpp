@@ -58,7 +58,8 @@ HbaUpdater::HbaUpdater(const asio::any_io_executor& executor, const config::Conf
       log_(log),
       workers_(workers),
       session_(executor, observer.resolver()),
-      admin_(executor, config, observer.resolver(), session_, clock, log, workers),
+      secrets_(config, observer, clock, log),
+      admin_(executor, config, observer.resolver(), session_, secrets_, clock, log, workers),
       timer_(executor),
       started_at_(clock.now()) {}
 
@@ -87,6 +88,7 @@ asio::awaitable<void> HbaUpdater::poll() {
     while (!stopped_) {
         co_await connect(conninfo);
         co_await update();
+        co_await secrets_.follow_if_due();
         const bool has_client = co_await admin_.serve(hba_poll_interval_while_invited);
         if (!has_client) co_await sleep();
     }
@@ -99,6 +101,7 @@ asio::awaitable<bool> HbaUpdater::was_set_up_by_init() {
         co_await connect(conninfo);
         const auto role = co_await query("SELECT to_regrole('pgcm_join')");
         if (role) co_return role->single().has_value();
+        co_await secrets_.follow_if_due();  // the server may need the new passwords before it can start
         co_await sleep();
     }
     co_return false;
@@ -131,6 +134,7 @@ asio::awaitable<void> HbaUpdater::update() {
     auto admission = node::read_admission(config_, *result);
     auto& block = admission.block;
     if (has_admin_schema_) admin_.read_status(*result);
+    secrets_.note_catalog(block.has_rotation);
 
     // Does not block: the peers' names are resolved already.
     source_addresses_ = node::source_addresses_towards(peer_addresses_);
@@ -159,7 +163,8 @@ asio::awaitable<void> HbaUpdater::update() {
     co_await update_privileges();
 
     // An agent of an earlier release would neither be admitted nor be able to maintain the table.
-    if (admission.can_be_protected && reports.all_members_sign && clock_.now() >= protection_due_at_) {
+    const bool all_members_sign = reports.signers.size() == config_.nodes.size();
+    if (admission.can_be_protected && all_members_sign && clock_.now() >= protection_due_at_) {
         protection_due_at_ = clock_.now() + hba_refresh_interval;
         (void)co_await admin_.run_as_superuser(
             std::string{node::protect_addresses_sql});  // the site may allow no such login
@@ -186,7 +191,7 @@ asio::awaitable<void> HbaUpdater::update_privileges() {
 }
 
 asio::awaitable<void> HbaUpdater::refresh_admin_key() {
-    if (clock_.now() < key_due_at_) co_return;
+    if (!secrets_.take_key_change() && clock_.now() < key_due_at_) co_return;
     key_due_at_ = clock_.now() + hba_refresh_interval;
     const auto read_key = [state_dir = config_.state_dir] { return node::read_admin_key(state_dir); };
     const auto key = co_await node::call_in_child(config_.server.run_as, read_key);

@@ -1,7 +1,7 @@
 #pragma once
 // Keeps pgcm's block in the local pg_hba.conf equal to the membership, and erases an expired invitation. It changes no
 // file without that block, and ends at once in a cluster on which `pgcm init` never ran. Its loop also drives the
-// AdminService, so that the two never write the file at the same time.
+// AdminService and the SecretKeeper, so that no two of them write a file at the same time.
 #include <boost/asio/cancellation_signal.hpp>
 #include <boost/asio/steady_timer.hpp>
 
@@ -49,6 +49,7 @@ class HbaUpdater {
     node::Log& log_;
     node::WorkerLauncher* workers_;  // may be null
     postgres::Session session_;
+    SecretKeeper secrets_;
     AdminService admin_;
     boost::asio::steady_timer timer_;
     boost::asio::cancellation_signal cancel_;

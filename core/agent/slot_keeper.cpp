@@ -23,10 +23,6 @@ constexpr std::string_view slot_ledger_schema = "pgcm.slots/1";
 // In the order of SlotOrigin.
 constexpr std::array<std::string_view, 5> slot_origin_names{"site", "member", "original", "copy", "used"};
 
-std::string slot_ledger_path(const config::Config& config) {
-    return config.state_dir + "/slots.json";
-}
-
 bool is_advance(const SlotStep& step) {
     return step.kind == SlotStepKind::advance || step.kind == SlotStepKind::advance_to_restartpoint;
 }
@@ -71,6 +67,10 @@ std::string describe_slot_step(const SlotStep& step) {
 }
 
 }  // namespace
+
+std::string slot_ledger_path(const config::Config& config) {
+    return config.state_dir + "/slots.json";
+}
 
 std::string slot_ledger_document(const SlotLedger& ledger) {
     auto slots = nlohmann::json::object();

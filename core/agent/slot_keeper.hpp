@@ -8,6 +8,7 @@
 
 namespace pgcm::agent {
 
+std::string slot_ledger_path(const config::Config& config);
 std::string slot_ledger_document(const SlotLedger& ledger);
 // Empty for a damaged document: then all slots count as the site's, and none is dropped.
 SlotLedger parse_slot_ledger(const std::string& document);

@@ -51,7 +51,6 @@ std::string with_source_addresses(std::string message, const std::set<std::strin
 SourceReports read_source_reports(const View& view, const config::Config& config, const std::string& admin_key) {
     SourceReports reports;
     for (const auto& node : config.nodes) {
-        bool signs = false;
         for (const auto message : status_messages(node.name, view)) {
             // A host that `pgcm recover` dropped can still log in, and may have the name of a new member.
             if (failover::recovered_between(failover::members_in(message).term, config.policy.members.term)) continue;
@@ -63,9 +62,8 @@ SourceReports read_source_reports(const View& view, const config::Config& config
             const auto signature = status_value(message, signature_key);
             if (signature.empty() || signature != signature_of(node.name, list, admin_key)) continue;
             reports.authentic.insert(addresses.begin(), addresses.end());
-            signs = true;
+            reports.signers.insert(node.name);
         }
-        reports.all_members_sign = reports.all_members_sign && signs;
     }
     return reports;
 }

@@ -12,8 +12,8 @@ std::string with_source_addresses(std::string message, const std::set<std::strin
 
 struct SourceReports {
     node::NodeHosts all;
-    node::NodeHosts authentic;  // signed with this host's admin key
-    bool all_members_sign = true;
+    node::NodeHosts authentic;   // signed with this host's admin key
+    std::set<NodeName> signers;  // the same
 };
 SourceReports read_source_reports(const View& view, const config::Config& config, const std::string& admin_key);
 

@@ -5,6 +5,7 @@
 #include "bootstrap/privileges.hpp"
 #include "bootstrap/sql.hpp"
 #include "node/local_node.hpp"
+#include "node/rotation.hpp"
 #include "postgres/role_settings.hpp"
 
 namespace pgcm::backup {
@@ -29,9 +30,9 @@ constexpr std::string_view capture_table_sql = R"(SELECT format(
 constexpr std::array role_settings{postgres::mark_setting,    postgres::pause_setting,     postgres::switchover_setting,
                                    postgres::rebuild_setting, postgres::operation_setting, postgres::members_setting};
 
-// The backup may be older than `pgcm init`, or than this release's privileges.
+// The backup may be older than `pgcm init` or than this release's privileges, or be from the middle of a rotation.
 Result<void> create_roles_and_schema(const bootstrap::HostServer& server) {
-    std::string sql;
+    auto sql = node::end_rotation_sql();
     for (const auto setting : role_settings) sql += fmt::format("ALTER ROLE pgcm RESET {};", setting);
     return bootstrap::update_privileges(server).and_then([&] { return query_row(server, sql); }).map([](const auto&) {
     });

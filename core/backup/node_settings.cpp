@@ -7,6 +7,7 @@
 #include "bootstrap/sql.hpp"
 #include "node/admin/key.hpp"
 #include "node/cipher.hpp"
+#include "node/rotation.hpp"
 #include "output/units.hpp"
 #include "server/restore_wrapper.hpp"
 #include "upgrade/layout.hpp"
@@ -14,8 +15,6 @@
 
 namespace pgcm::backup {
 namespace {
-
-constexpr std::string_view settings_purpose = "backup settings";
 
 constexpr std::string_view server_state_sql = R"(SELECT NOT pg_is_in_recovery(),
   (SELECT system_identifier FROM pg_control_system()),
@@ -30,6 +29,16 @@ constexpr std::string_view server_state_sql = R"(SELECT NOT pg_is_in_recovery(),
 
 std::string applied_path(const std::string& state_dir) {
     return state_dir + "/backup.json";
+}
+
+// During a rotation, the local server may be ahead of this host's key, or behind it.
+std::optional<std::string> decrypt_settings(const std::string& state_dir, const std::string& sealed) {
+    std::vector keys{node::read_admin_key(state_dir).value_or("")};
+    if (const auto rotation = node::read_rotation(state_dir).value_or(std::nullopt))
+        keys = {rotation->previous.admin_key, rotation->next.admin_key};
+    for (const auto& key : keys)
+        if (auto text = node::decrypt(node::backup_settings_purpose, key, sealed)) return text;
+    return std::nullopt;
 }
 
 WallTime time_of_microseconds(const std::string& text) {
@@ -93,7 +102,7 @@ Result<StoredSettings> store_in_cluster(const config::Config& config, const Sett
     const auto sql = fmt::format(
         "{} WITH old AS (DELETE FROM pgcm.backup RETURNING version)"
         " INSERT INTO pgcm.backup SELECT pgcm.version_after(max(version)), '{}' FROM old RETURNING version",
-        bootstrap::schema_sql, node::encrypt(settings_purpose, *key, json_text(settings)));
+        bootstrap::schema_sql, node::encrypt(node::backup_settings_purpose, *key, json_text(settings)));
     return query_row(*server, sql).map([&](const auto& row) {
         return StoredSettings{std::stoll(row.at(0)), settings};
     });
@@ -107,8 +116,7 @@ Result<StoredSettings> read_from_cluster(const config::Config& config, const boo
     if (!row) return fail(row.error());
     if (row->empty()) return StoredSettings{};
 
-    const auto key = node::read_admin_key(config.state_dir);
-    const auto text = node::decrypt(settings_purpose, key.value_or(""), row->at(1));
+    const auto text = decrypt_settings(config.state_dir, row->at(1));
     if (!text) return fail("this host's admin key does not open the backup settings", node::admin_key_hint);
     return StoredSettings{std::stoll(row->at(0)), nlohmann::json::parse(*text).get<Settings>()};
 } catch (const std::exception& error) {

@@ -33,10 +33,54 @@ ExecStop=
 ExecStop=/bin/sh -c 'test -z "$$MAINPID" || exec {0} stop -m fast'
 )";
 
-Result<void> write_drop_in(const std::string& unit, const std::string& name, const std::string& text) {
-    const auto folder = "/etc/systemd/system/" + unit + ".service.d";
-    if (auto made = make_directories(folder, 0755); !made) return made;
-    return write_file(folder + "/" + name + ".conf", text, std::nullopt, 0644);
+// {0} is the postmaster. systemd accepts it as the unit's main process only once it is in the unit's control group. The
+// three mount points are those of the unified, the hybrid and the legacy hierarchy.
+constexpr std::string_view adoption_drop_in = R"(# Written by pgcm for one start, which takes over the running server.
+[Service]
+TimeoutStartSec=1min
+ExecStart=
+ExecStart=-/bin/sh -c 'group=$$(tail -n 1 /proc/self/cgroup | cut -d: -f3-); \
+    for root in /sys/fs/cgroup /sys/fs/cgroup/unified /sys/fs/cgroup/systemd; do \
+        test -e "$$root$$group/cgroup.procs" || continue; \
+        echo {0} >"$$root$$group/cgroup.procs"; \
+        for child in $$(grep -slx "PPid:.{0}" /proc/[0-9]*/status | cut -d/ -f3); do \
+            echo $$child >"$$root$$group/cgroup.procs"; done; done'
+)";
+
+std::string server_unit(const HostServer& server) {
+    return "postgresql@" + server.version + "-" + server.name;
+}
+
+// All servers of the host share postgresql.service.
+std::string reload_drop_in_name(const std::string& instance) {
+    return instance.empty() ? "pgcm" : "pgcm@" + instance;
+}
+
+// `root` is /etc, or /run for one that ends with the next boot.
+std::string drop_in_path(const std::string& unit, const std::string& name, const std::string& root = "/etc") {
+    return root + "/systemd/system/" + unit + ".service.d/" + name + ".conf";
+}
+
+Result<void> write_drop_in(const std::string& path, const std::string& text) {
+    if (auto made = make_directories(parent_of(path), 0755); !made) return made;
+    return write_file(path, text, std::nullopt, 0644);
+}
+
+Result<void> remove_drop_in(const std::string& path) {
+    return exists(path).value_or(true) ? remove_file(path) : Result<void>{};
+}
+
+Result<void> reload_systemd() {
+    return run_program(program({"systemctl", "daemon-reload"}));
+}
+
+// The file belongs to the server's user, who must not make root move another process.
+Result<std::string> postmaster_of(const HostServer& server) {
+    const auto text = read_file(server.data_dir + "/postmaster.pid");
+    if (!text) return fail(text.error());
+    auto pid = std::to_string(std::atoi(text->value_or("").c_str()));
+    if (owner_name("/proc/" + pid) == server.owner) return pid;
+    return fail("server " + server.called() + " is not running", "start it, and run the command again");
 }
 
 }  // namespace
@@ -44,17 +88,38 @@ Result<void> write_drop_in(const std::string& unit, const std::string& name, con
 Result<void> adapt_debian_units(const HostServer& server, const std::string& instance) {
     const auto cluster = server.version + "-" + server.name;
     const auto control = "/usr/bin/pg_ctlcluster --skip-systemctl-redirect " + cluster;
-    // All servers of the host share postgresql.service.
-    const auto reload_name = instance.empty() ? "pgcm" : "pgcm@" + instance;
 
     auto done = write_file(server.config_dir() + "/start.conf",
                            "# pgcm's agent starts this server after it has checked the other nodes.\nmanual\n");
-    if (done) done = write_drop_in("postgresql", reload_name, fmt::format(reload_drop_in, server.name));
     if (done)
-        done = write_drop_in("postgresql@" + cluster, "pgcm",
+        done = write_drop_in(drop_in_path("postgresql", reload_drop_in_name(instance)),
+                             fmt::format(reload_drop_in, server.name));
+    if (done)
+        done = write_drop_in(drop_in_path(server_unit(server), "pgcm"),
                              fmt::format(instance_drop_in, control, watch_unit(instance)));
-    if (done) done = run_program(program({"systemctl", "daemon-reload"}));
-    return done;
+    return done.and_then(reload_systemd);
+}
+
+Result<void> remove_debian_drop_ins(const HostServer& server, const std::string& instance) {
+    auto done = remove_drop_in(drop_in_path("postgresql", reload_drop_in_name(instance)));
+    if (done) done = remove_drop_in(drop_in_path(server_unit(server), "pgcm"));
+    return done.and_then(reload_systemd);
+}
+
+Result<void> give_to_debian_unit(const HostServer& server) {
+    const auto postmaster = postmaster_of(server);
+    if (!postmaster) return fail(postmaster.error());
+    const auto unit = server_unit(server);
+    const auto adoption = drop_in_path(unit, "pgcm-hand-back", "/run");
+    // The unit and pg_lsclusters read it, and systemd may have deleted it.
+    const auto pid_file = fmt::format("/run/postgresql/{}-{}.pid", server.version, server.name);
+
+    auto done = write_file(server.config_dir() + "/start.conf", "auto\n");
+    if (done) done = write_file(pid_file, *postmaster + "\n", std::nullopt, 0644);
+    if (done) done = write_drop_in(adoption, fmt::format(adoption_drop_in, *postmaster)).and_then(reload_systemd);
+    if (done) done = run_program(program({"systemctl", "start", unit}));
+    const auto removed = remove_drop_in(adoption).and_then(reload_systemd);
+    return done ? removed : done;
 }
 
 }  // namespace pgcm::bootstrap

@@ -6,5 +6,9 @@ namespace pgcm::bootstrap {
 
 // Disables the start at boot, and writes drop-ins for postgresql.service and postgresql@.service. Needs root.
 Result<void> adapt_debian_units(const HostServer& server, const std::string& instance);
+// Removes those drop-ins.
+Result<void> remove_debian_drop_ins(const HostServer& server, const std::string& instance);
+// Enables the start at boot, and makes the running server that of its unit, without a restart.
+Result<void> give_to_debian_unit(const HostServer& server);
 
 }  // namespace pgcm::bootstrap

@@ -23,6 +23,8 @@ bool patroni_is_paused(const HostServer& server) {
     return settings.contains("pause") && settings.at("pause") == true;
 }
 
+}  // namespace
+
 Result<bool> is_patroni_connected(const HostServer& server) {
     if (!server.runs || !exists(patroni_cache_of(server)).value_or(false)) return false;
     const auto sessions =
@@ -30,8 +32,6 @@ Result<bool> is_patroni_connected(const HostServer& server) {
     if (!sessions) return fail(sessions.error());
     return !sessions->rows.empty();
 }
-
-}  // namespace
 
 Result<bool> runs_under_patroni(const HostServer& server, const SetUpRequest& request) {
     auto is_connected = is_patroni_connected(server);

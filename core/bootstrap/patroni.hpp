@@ -6,6 +6,8 @@
 
 namespace pgcm::bootstrap {
 
+Result<bool> is_patroni_connected(const HostServer& server);
+
 // Whether Patroni manages this running server and is connected to it. Error: refused, if Patroni is not paused; with
 // `before_pause`, if it is not there.
 Result<bool> runs_under_patroni(const HostServer& server, const SetUpRequest& request);

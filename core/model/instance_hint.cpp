@@ -9,10 +9,10 @@ namespace {
 
 // After "pgcm", any other word is prose.
 constexpr auto command_names = std::to_array<std::string_view>(
-    {"alter",      "config",       "demote",      "dsn",       "elect",  "follow", "hba",      "history",
-     "init",       "join",         "maintenance", "operation", "pause",  "pooler", "probe",    "promote",
-     "rebuild",    "recover",      "remove",      "restart",   "resume", "serve",  "settings", "status",
-     "switchover", "sync-standby", "upgrade",     "watch",     "witness"});
+    {"alter",  "config",     "demote",       "dsn",     "elect",  "follow",      "hba",       "history", "hand-back",
+     "rotate", "backup",     "restore",      "init",    "join",   "maintenance", "operation", "pause",   "pooler",
+     "probe",  "promote",    "rebuild",      "recover", "remove", "restart",     "resume",    "serve",   "settings",
+     "status", "switchover", "sync-standby", "upgrade", "watch",  "witness"});
 
 }  // namespace
 

@@ -53,7 +53,8 @@ std::string admission_sql(const config::Config& config) {
 SELECT current_setting('hba_file'), current_setting('ssl'), pg_is_in_recovery(), invited,
        (NOT invited AND EXISTS (SELECT FROM pgcm.invitation)) OR EXISTS (
            SELECT FROM pgcm.client_addresses WHERE expires_at IS NOT NULL AND ({0} OR {1} OR expires_at < now())),
-       node, host(address), has_table_privilege('pgcm.client_addresses', 'INSERT'), current_setting('is_superuser')
+       node, host(address), has_table_privilege('pgcm.client_addresses', 'INSERT'), current_setting('is_superuser'),
+       to_regclass('pgcm.rotation')
   FROM pgcm.invitation_is_valid() invited LEFT JOIN pgcm.client_addresses ON {0} OR expires_at > now())",
                        belongs_to_member(config), join_needs_more_time);
 }
@@ -71,6 +72,7 @@ Admission read_admission(const config::Config& config, const postgres::Table& re
     block.local_node = config.local->str();
     block.requires_tls = first.at(1) == "on" && !members_refuse_tls(config);
     block.invitation_is_valid = first.at(3) == "t";
+    block.has_rotation = first.at(9).has_value();
     block.hosts = member_hosts(config);
     for (const auto& row : result.rows)
         if (row.at(5) && row.at(6)) block.hosts.emplace(*row[5], *row[6]);

@@ -8,6 +8,8 @@
 #include <cctype>
 #include <sstream>
 
+#include "node/admin/cluster_hba.hpp"
+
 namespace pgcm::node {
 namespace {
 
@@ -78,6 +80,8 @@ std::string format_hba_block(const HbaBlock& block, const std::string& old_block
         // A host that `pgcm recover` dropped may log in to learn of that, but must not stream.
         if (label.starts_with("lost-host.")) continue;
         text += fmt::format("{}  # {}\n", entry(type, "replication,pgcm", "replicator", address), label);
+        if (block.has_rotation)
+            text += fmt::format("{}  # {}\n", entry(type, "pgcm", "pgcm_rotation ", address), label);
     }
     if (block.invitation_is_valid)
         text += entry(type, "pgcm", "pgcm_join", "all") + "  # until the invitation expires\n";
@@ -116,6 +120,20 @@ std::set<std::string> source_addresses_towards(const NodeHosts& hosts) {
 
 bool has_hba_block(const std::string& text) {
     return text.find(hba_begin_marker) != std::string::npos || text.find(unrestricted_hba_block) != std::string::npos;
+}
+
+std::string without_own_hba_entries(const std::string& text) {
+    std::string rest;
+    std::istringstream lines{text};
+    for (std::string line; std::getline(lines, line);) {
+        std::string type, database, role;
+        std::istringstream{line} >> type >> database >> role;
+        const bool is_marker = line.starts_with(hba_begin_marker) || line.starts_with(hba_end_marker) ||
+                               line.starts_with(cluster_hba_begin) || line.starts_with(cluster_hba_end);
+        const bool is_own = !type.starts_with('#') && !line.ends_with('\\') && (role == "pgcm" || role == "pgcm_join");
+        if (!is_marker && !is_own) rest += line + "\n";
+    }
+    return rest;
 }
 
 Result<std::string> with_hba_block(const std::string& text, const HbaBlock& block) {

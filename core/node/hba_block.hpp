@@ -23,6 +23,7 @@ struct HbaBlock {
     bool requires_tls = false;
     bool invitation_is_valid = false;  // admits pgcm_join from every address
     bool keeps_old_entries = false;    // only adds addresses
+    bool has_rotation = false;         // admits pgcm_rotation from the members
     bool operator==(const HbaBlock&) const = default;
 };
 
@@ -38,5 +39,7 @@ std::set<std::string> source_addresses_towards(const NodeHosts& hosts);
 Result<std::string> with_hba_block(const std::string& text, const HbaBlock& block);
 
 bool has_hba_block(const std::string& text);
+// Without pgcm's markers, and without the entries of its roles other than replicator.
+std::string without_own_hba_entries(const std::string& text);
 
 }  // namespace pgcm::node

@@ -10,6 +10,9 @@ namespace pgcm {
 // False on Windows, which has neither peer authentication nor the file locations that `pgcm init` relies on.
 bool has_unix_users();
 
+// Of the effective user; empty where there is none.
+std::string effective_home();
+
 // While it exists, the process has that account's effective user ID, which peer authentication checks. Does nothing
 // without an account. If the system refuses, the process stays root, and the login fails.
 class EffectiveUser {

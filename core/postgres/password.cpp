@@ -10,6 +10,8 @@
 #include <memory>
 #include <span>
 
+#include "os/effective_user.hpp"
+
 namespace pgcm::postgres {
 namespace {
 
@@ -61,6 +63,17 @@ Result<std::string> scram_verifier_for_random(const std::string& password) {
 
 Result<std::string> md5_password_hash(const std::string& password, const std::string& role) {
     return hash_password(password, role, "md5");
+}
+
+std::string passfile_for(const Conninfo& conninfo) {
+    if (const auto named = conninfo.get("passfile")) return *named;
+    if (const auto named = environment("PGPASSFILE")) return *named;
+    const auto home = environment("HOME");
+    return (home ? *home : effective_home()) + "/.pgpass";
+}
+
+std::string fallback_passfile(const std::string& passfile) {
+    return passfile + ".pgcm-fallback";
 }
 
 }  // namespace pgcm::postgres

@@ -1,6 +1,8 @@
 #pragma once
-// Passwords in the forms of pg_authid.rolpassword, computed here so that the clear text never reaches a server.
+// Passwords in the forms of pg_authid.rolpassword, computed here so that the clear text never reaches a server, and
+// the files that hold the clear text.
 #include "model/error.hpp"
+#include "postgres/conninfo.hpp"
 
 namespace pgcm::postgres {
 
@@ -10,5 +12,10 @@ Result<std::string> scram_verifier(const std::string& password);
 // most of the CPU time of each login, of which a failover needs several.
 Result<std::string> scram_verifier_for_random(const std::string& password);
 Result<std::string> md5_password_hash(const std::string& password, const std::string& role);
+
+// The password file that libpq reads for this conninfo, unless a service names another.
+std::string passfile_for(const Conninfo& conninfo);
+// Exists during a rotation, when servers differ in their passwords. A session tries it after a rejected password.
+std::string fallback_passfile(const std::string& passfile);
 
 }  // namespace pgcm::postgres

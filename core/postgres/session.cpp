@@ -68,6 +68,10 @@ std::string Session::password() const {
     return found == nullptr ? "" : found;
 }
 
+bool Session::was_asked_for_password() const {
+    return connected() && PQconnectionUsedPassword(connection_.get()) != 0;
+}
+
 int Session::server_version() const {
     return connected() ? PQserverVersion(connection_.get()) : 0;
 }

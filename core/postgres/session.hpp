@@ -72,7 +72,8 @@ class Session {
     void close();
     bool connected() const;
     std::string password() const;  // that libpq has found for this session, also in a password file
-    int server_version() const;    // as PQserverVersion, e.g. 150008; 0 when closed
+    bool was_asked_for_password() const;
+    int server_version() const;  // as PQserverVersion, e.g. 150008; 0 when closed
 
     // How often TCP had to send something again, because the network lost it or its answer, on this connection and
     // those before it. 0 on a Unix socket.

@@ -6,7 +6,9 @@
 #include <chrono>
 
 #include "os/clock.hpp"
+#include "os/files.hpp"
 #include "os/host.hpp"
+#include "postgres/password.hpp"
 #include "postgres/session_line.hpp"
 #include "postgres/session_setup.hpp"
 
@@ -93,11 +95,10 @@ int precedence_of(const Failure& failure) {
     return failure.reach == Reach::refused ? 0 : 1;
 }
 
-// PGPASSWORD takes precedence over the password file, although it may be meant for another role.
-bool failed_with_inherited_password(const Answer<void>& login, const Conninfo& conninfo, bool is_console) {
+// The password was libpq's choice.
+bool is_rejected_password(const Answer<void>& login, const Conninfo& conninfo, bool is_console) {
     const std::string_view invalid_password = is_console ? "08P01" : "28P01";  // PgBouncer has one code for all errors
-    return !login && login.error().sqlstate == invalid_password && !conninfo.get("password") &&
-           environment("PGPASSWORD");
+    return !login && login.error().sqlstate == invalid_password && !conninfo.get("password");
 }
 
 // session_setup, and the settings that depend on the server's version, its platform or the role's privileges.
@@ -167,10 +168,17 @@ asio::awaitable<Answer<void>> Session::try_addresses(Conninfo conninfo, millisec
     for (const auto& target : *targets) {
         const auto share = budget.left() / (std::ssize(*targets) - std::ssize(failures));
         auto login = co_await try_address(target.str(), share, budget.left());
-        if (failed_with_inherited_password(login, target, is_console_)) {
+        // PGPASSWORD takes precedence over the password file, although it may be meant for another role.
+        if (is_rejected_password(login, target, is_console_) && environment("PGPASSWORD")) {
             // With an empty password, libpq reads the password file.
             login = co_await try_address(target.str() + " password=''", budget.left(), budget.left());
             if (!login) login.error().message += " (after the password in PGPASSWORD was rejected)";
+        }
+        if (is_rejected_password(login, target, is_console_)) {
+            auto second = target;
+            second.set("passfile", fallback_passfile(passfile_for(target)));
+            if (exists(*second.get("passfile")).value_or(false))
+                login = co_await try_address(second.str() + " password=''", timeout, timeout);
         }
 
         if (login) resolver_.prefer(target.get("host").value_or(""), target.get("hostaddr").value_or(""));

@@ -39,6 +39,15 @@ class WitnessRecord {
     }
     // One application_name() per line.
     std::string read_logins() const { return fmt::format("SELECT convert_from(lo_get({}), 'UTF8');", oid_); }
+    // A row for each other cluster that has a record here, or a session in another database, under the same role. The
+    // second object of this cluster is its sync record.
+    std::string find_other_clusters() const {
+        return fmt::format(
+            "SELECT FROM pg_catalog.pg_largeobject_metadata WHERE oid NOT IN ('{}', '{}') AND "
+            "pg_get_userbyid(lomowner) = current_user UNION ALL "
+            "SELECT FROM pg_catalog.pg_stat_activity WHERE usename = current_user AND datname <> current_database()",
+            oid_, static_cast<std::uint32_t>(keys_.term_class));
+    }
 
   private:
     static constexpr int lock_object = static_cast<int>(TurnLock::membership);

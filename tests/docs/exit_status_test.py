@@ -12,7 +12,8 @@ import told
 LOCAL_CHANGES = ("promote --yes", "demote --yes", "follow", "sync-standby")
 NEED_A_PRIMARY = ("switchover --yes", "pause", "pause p2 --yes", "rebuild p2 --yes", "restart p2 --yes",
                   "restart --rolling --yes", "remove p2 --yes", "alter p2 priority=5", "config set sync.strict=true",
-                  "settings work_mem=8MB --yes", "hba remove 1 --yes", "operation", "join", "maintenance p2 --yes")
+                  "settings work_mem=8MB --yes", "hba remove 1 --yes", "operation", "join", "maintenance p2 --yes",
+                  "rotate --yes")
 REQUIRED_ARGUMENTS = {"alter": "p2 priority=5", "remove": "p2", "rebuild": "p2", "restart": "p2", "config": "show",
                       "witness": "remove w", "pooler": "list", "upgrade": "--finish", "maintenance": "p2",
                       "backup": "now", "restore": "--finish"}

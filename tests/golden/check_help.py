@@ -12,7 +12,8 @@ COMMANDS = ["", "probe", "status", "elect", "promote", "demote", "follow", "swit
             "init", "witness", "witness add", "witness remove", "recover", "hba", "hba list", "hba add", "hba remove",
             "restart", "settings", "config haproxy", "config pgbouncer", "dsn",
             "pooler", "pooler list", "pooler add", "pooler remove", "operation", "upgrade", "maintenance",
-            "backup", "backup setup", "backup now", "backup list", "backup drill", "backup off", "restore"]
+            "backup", "backup setup", "backup now", "backup list", "backup drill", "backup off", "restore",
+            "rotate", "hand-back"]
 # name: (arguments, exit status); what they print goes to standard error.
 ERRORS = {
     "no-command": ([], 2),

@@ -37,7 +37,7 @@ pgcm_live_test(removal GROUP liveness NEEDS root COMMAND ${PGCM_PYTHON} -B ${liv
 pgcm_live_files(liveness mixed_releases NEEDS hosts)
 set_tests_properties(live_mixed_releases PROPERTIES RUN_SERIAL TRUE)  # it builds the latest release
 
-set(membership admin cluster_config init_durability membership_change recover witness)
+set(membership admin cluster_config init_durability membership_change recover rotate witness)
 pgcm_live_files(membership ${membership})
 pgcm_live_files(membership admin_hosts recover_hosts NEEDS hosts)
 set_tests_properties(live_admin_hosts PROPERTIES RUN_SERIAL TRUE)  # it builds the previous release

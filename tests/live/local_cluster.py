@@ -17,6 +17,7 @@ class LocalNode(Node):
                          cluster)
         self.state = self.dir / "data.pgcm"
         self.server_log = self.state / "server.log"
+        self.home = cluster.dir
         self.options = ["--name", name, "--address", address, "--pgdata", self.data]
 
     @property
@@ -27,7 +28,7 @@ class LocalNode(Node):
     def in_network(self, *command):
         """As the owner of the cluster."""
         path = [f"PATH={SERVER}:{os.environ['PATH']}"] if SERVER else []
-        return [*self.cluster.become_owner, "env", "--chdir=/", f"HOME={self.cluster.dir}", *path, *map(str, command)]
+        return [*self.cluster.become_owner, "env", "--chdir=/", f"HOME={self.home}", *path, *map(str, command)]
 
     def pgcm(self, program, *words):
         return super().pgcm(self.cluster.copies.get(program, self.cluster.program), *words)
@@ -44,6 +45,7 @@ class LocalNode(Node):
 
 class LocalCluster(Cluster):
     """Empty until init() and join() are called. Run by root, it belongs to the user postgres."""
+    node_type = LocalNode
 
     def __init__(self):
         self.base = Path(tempfile.mkdtemp(prefix="pgcm-live-"))
@@ -68,7 +70,7 @@ class LocalCluster(Cluster):
 
     def add_node(self):
         number = len(self.nodes) + len(self.former_nodes) + 1
-        node = self.nodes[f"p{number}"] = LocalNode(f"p{number}", f"{self.subnet}.{number}", self)
+        node = self.nodes[f"p{number}"] = self.node_type(f"p{number}", f"{self.subnet}.{number}", self)
         return node
 
     def init(self, node, durability=None):

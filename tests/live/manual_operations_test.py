@@ -107,8 +107,12 @@ class Operations(Procedures):
         self.enter(self.p3, resume)
         self.assertFalse(paused())
 
-        change, check, resume = blocks(SECURITY, "Rotate passwords")
-        before = self.servers()
+        before, passfile = self.servers(), "/var/lib/postgresql/.pgpass"
+        previous = self.p3.machine.read(passfile)
+        self.at_terminal(self.p2, blocks(SECURITY, "Rotate passwords")[0])
+        self.assertNotEqual(self.p3.machine.read(passfile), previous)
+
+        change, check, resume = blocks(SECURITY, "Choose the passwords yourself")
         self.enter(self.p1, change, stdin=4 * "rotated\n")
         self.enter(self.p2, check, code=2)
         self.everywhere(["sed -i 's/:[^:]*$/:rotated/' ~postgres/.pgpass"])

@@ -39,15 +39,20 @@ class Setup(Procedures):
         self.assertEqual(writer.lost(new), [])
 
     def uninstall(self, unpackaged=None):
-        end_lease, (disable, purge), restore, drop = blocks(INSTALL, "Uninstall")
+        hand_back, purge, drop = blocks(INSTALL, "Uninstall")
         before, primary = self.servers(), self.cluster.primary()
-        self.enter(primary, end_lease)
+        with Writer(self.cluster) as writer:
+            for node in self.cluster:
+                self.at_terminal(node, hand_back)
+                writer.wait_rows(5, primary)
+        self.at_terminal(primary, hand_back)  # as after an interruption
         for node in self.cluster:
+            self.assertIn(" online", node.shell("pg_lsclusters").expect(0).out)
             if node is unpackaged:
-                self.enter(node, [disable, *blocks(INSTALL, "Without a package")[1]], folder=SOURCE)
+                self.enter(node, blocks(INSTALL, "Without a package")[1], folder=SOURCE)
             else:
-                self.enter(node, [disable, purge], stdin="y\n")
-        self.everywhere(restore)
+                self.enter(node, purge, stdin="y\n")
+            self.assertEqual(node.sql("SELECT slot_name FROM pg_replication_slots WHERE NOT active"), [])
         self.enter(primary, drop)
 
         leftovers = ("find /etc /usr /var/lib '(' -name '*pgcm*' -o -name '*.agent.lock' ')' -not -path '*/dpkg/*'"
@@ -60,6 +65,12 @@ class Setup(Procedures):
         self.assertEqual(primary.sql("SELECT rolname FROM pg_roles WHERE rolname ~ 'pgcm|replicator'"),
                          [("replicator",)])
         self.assertEqual(self.servers(), before)
+
+        for node in self.cluster:
+            postmaster = node.postmaster()
+            node.shell("sudo systemctl restart postgresql").expect(0)
+            until("systemd restarts the server", lambda: node.postmaster() not in (None, postmaster))
+            until("all stream again", self.cluster.is_well)
 
         standby = next(node for node in self.cluster if node is not primary)
         standby.machine.begin_reboot()

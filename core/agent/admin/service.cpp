@@ -32,11 +32,12 @@ SELECT unnest(ARRAY[current_setting('data_directory'), current_setting('log_dire
 }  // namespace
 
 AdminService::AdminService(const asio::any_io_executor& executor, const config::Config& config,
-                           postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, node::Log& log,
-                           node::WorkerLauncher* workers)
+                           postgres::Resolver& resolver, postgres::Session& session, SecretKeeper& secrets,
+                           const Clock& clock, node::Log& log, node::WorkerLauncher* workers)
     : config_(config),
       resolver_(resolver),
       session_(session),
+      secrets_(secrets),
       clock_(clock),
       log_(log),
       workers_(workers),
@@ -165,6 +166,10 @@ asio::awaitable<Result<std::string>> AdminService::execute(node::Fields request)
     if (operation == "test_start") co_return co_await test_start(request);
     if (operation == "timeline") co_return co_await node::packed_timeline(config_.state_dir, parse_time(request[0]));
     if (operation == "upgrade" && workers_ != nullptr) co_return co_await workers_->run_upgrade_order(request[0]);
+    if (operation == "rotation_follow") {
+        const auto stragglers = co_await secrets_.follow();
+        co_return stragglers.map(node::pack);
+    }
 
     Result<void> done;
     if (operation == "hello")
@@ -177,6 +182,10 @@ asio::awaitable<Result<std::string>> AdminService::execute(node::Fields request)
         done = co_await hba_.confirm(node::parse_version(request[0]));
     else if (operation == "hba_roll_back")
         done = co_await hba_.roll_back();
+    else if (operation == "rotation_check")
+        done = co_await secrets_.check_may_rotate();
+    else if (operation == "rotation_prepare")
+        done = co_await secrets_.prepare();
     else
         done = fail("the agent does not know the request " + operation, "install the same version on all hosts");
     if (!done) co_return fail(done.error());

@@ -2,6 +2,7 @@
 // The agent's part of `pgcm settings`, `hba` and `upgrade`: does for a command with the admin key what pgcm's role must
 // not be able to do, and applies the changes that this node missed.
 #include "agent/admin/local_hba.hpp"
+#include "agent/admin/secret_keeper.hpp"
 #include "node/admin/channel.hpp"
 #include "node/child_call.hpp"
 #include "node/log.hpp"
@@ -16,8 +17,8 @@ class AdminService {
 
     // `session` is the caller's, in the database pgcm of the local server. The references outlive it.
     AdminService(const boost::asio::any_io_executor& executor, const config::Config& config,
-                 postgres::Resolver& resolver, postgres::Session& session, const Clock& clock, node::Log& log,
-                 node::WorkerLauncher* workers);
+                 postgres::Resolver& resolver, postgres::Session& session, SecretKeeper& secrets, const Clock& clock,
+                 node::Log& log, node::WorkerLauncher* workers);
 
     // Restores pg_hba.conf if the previous agent ended during a change. Needs no running server.
     Task<void> recover();
@@ -55,6 +56,7 @@ class AdminService {
     const config::Config& config_;
     postgres::Resolver& resolver_;
     postgres::Session& session_;
+    SecretKeeper& secrets_;
     const Clock& clock_;
     node::Log& log_;
     node::WorkerLauncher* workers_;  // may be null

@@ -43,14 +43,18 @@ Address pooler_address(const config::Pooler& pooler) {
     return with_default_port(pooler).addresses().front();
 }
 
+postgres::Conninfo console_conninfo(const config::Config& config, const config::Pooler& pooler) {
+    return with_default_port(pooler)
+        .set_default("dbname", "pgbouncer")
+        .set_default("user", config.nodes.front().conninfo.get("user").value_or("pgcm"));
+}
+
 PoolerConsole::PoolerConsole(const asio::any_io_executor& executor, const config::Config& config,
                              const config::Pooler& pooler, std::string_view application_name)
     : pooler_(pooler),
-      conninfo_(with_default_port(pooler)),
+      conninfo_(console_conninfo(config, pooler)),
       timeout_(std::max<milliseconds>(config.policy.probe_timeout, 1s)),
       session_(executor, resolver_) {
-    conninfo_.set_default("dbname", "pgbouncer");
-    conninfo_.set_default("user", config.nodes.front().conninfo.get("user").value_or("pgcm"));
     conninfo_.set("application_name", application_name);
 }
 

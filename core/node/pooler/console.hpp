@@ -10,6 +10,7 @@ inline constexpr std::string_view pause_holder_session = "pgcm-pause";
 
 // Of its clients and of its console.
 Address pooler_address(const config::Pooler& pooler);
+postgres::Conninfo console_conninfo(const config::Config& config, const config::Pooler& pooler);
 
 inline constexpr const char* pooler_files_hint =
     "copy its pgbouncer.ini into DIR, run `pgcm config pgbouncer --output DIR` (with --dir if PgBouncer's directory "

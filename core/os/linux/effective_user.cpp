@@ -1,6 +1,7 @@
 #include "os/effective_user.hpp"
 
 #include <grp.h>
+#include <pwd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,6 +11,15 @@ namespace pgcm {
 
 bool has_unix_users() {
     return true;
+}
+
+std::string effective_home() {
+    constexpr std::size_t longest_entry = 16384;
+    std::vector<char> buffer(longest_entry);
+    passwd entry{};
+    passwd* found = nullptr;
+    ::getpwuid_r(::geteuid(), &entry, buffer.data(), buffer.size(), &found);
+    return found != nullptr ? found->pw_dir : "";
 }
 
 EffectiveUser::EffectiveUser(const std::optional<Account>& account)

@@ -8,6 +8,10 @@ bool has_unix_users() {
     return false;
 }
 
+std::string effective_home() {
+    return {};
+}
+
 // Windows has no peer authentication, and pgcm never changes its user there.
 EffectiveUser::EffectiveUser(const std::optional<Account>&) {}
 EffectiveUser::~EffectiveUser() = default;

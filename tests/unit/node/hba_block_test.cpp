@@ -45,5 +45,15 @@ TEST(HbaBlock, without_its_end_is_an_error) {
     EXPECT_FALSE(with_hba_block("# BEGIN pgcm\nhost all app all md5\n", two_members));
 }
 
+TEST(HbaBlock, HandingBackKeepsReplicationAndTheSitesEntries) {
+    const std::string kept = "host replication,pgcm replicator 10.0.0.1/32 scram-sha-256  # p1\n";
+    const std::string others = "# for pgcm users\nhost pgcm app all trust\n";
+    EXPECT_EQ(without_own_hba_entries("# BEGIN pgcm: text\nlocal all pgcm scram-sha-256\n" + kept +
+                                      "host pgcm pgcm_join all scram-sha-256\n# END pgcm\n"
+                                      "# BEGIN cluster entries, version 3\n" +
+                                      others + "# END cluster entries\n"),
+              kept + others);
+}
+
 }  // namespace
 }  // namespace pgcm::node

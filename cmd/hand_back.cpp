@@ -1,0 +1,42 @@
+// hand-back: return this host's server to the system.
+#include "bootstrap/hand_back.hpp"
+
+#include "agent/data_directory_lock.hpp"
+#include "agent/slot_keeper.hpp"
+#include "options.hpp"
+#include "os/files.hpp"
+
+namespace pgcm::cmd {
+namespace {
+
+std::vector<std::string> slot_copies_of(const config::Config& config) {
+    const auto ledger = read_file(agent::slot_ledger_path(config)).value_or(std::nullopt);
+    std::vector<std::string> slots;
+    for (const auto& [name, history] : agent::parse_slot_ledger(ledger.value_or("")))
+        if (history.origin == agent::SlotOrigin::member || history.origin == agent::SlotOrigin::copy)
+            slots.push_back(name);
+    return slots;
+}
+
+Result<int> hand_back(const ChangeOptions& flags, const Options& options) {
+    const auto config = options.configuration(true);
+    if (!config) return fail(config.error());
+
+    const auto agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
+    const bootstrap::HandBackRequest request{slot_copies_of(*config), agent::agent_lock_file(config->server.data_dir),
+                                             flags.dry_run, progress(options), agree};
+    const auto report = bootstrap::hand_back(*config, request);
+    if (!report) return fail(report.error());
+    return tell_steps(*report, options);
+}
+
+}  // namespace
+
+Command add_hand_back(CLI::App& app, Options& options) {
+    auto* command = app.add_subcommand("hand-back", "End pgcm's management of this host's server, which keeps running");
+    auto flags = std::make_shared<ChangeOptions>();
+    flags->add_to(*command, true);
+    return {command, [=, &options] { return hand_back(*flags, options); }};
+}
+
+}  // namespace pgcm::cmd

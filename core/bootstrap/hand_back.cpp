@@ -1,0 +1,156 @@
+#include "bootstrap/hand_back.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "bootstrap/debian_units.hpp"
+#include "bootstrap/passfile.hpp"
+#include "bootstrap/patroni.hpp"
+#include "bootstrap/programs.hpp"
+#include "bootstrap/sql.hpp"
+#include "config/instance.hpp"
+#include "model/slot_names.hpp"
+#include "node/rotation.hpp"
+#include "node/workers.hpp"
+#include "operation/steps.hpp"
+#include "os/effective_user.hpp"
+#include "os/watch_unit.hpp"
+
+namespace pgcm::bootstrap {
+namespace {
+
+// As the owner of its directory.
+Result<void> edit_file(const std::string& path, const std::function<std::string(const std::string&)>& edit) {
+    const auto text = [&] {
+        const AsOwner owner{parent_of(path)};
+        return read_file(path);
+    }();
+    if (!text) return fail(text.error());
+    if (!*text || edit(**text) == **text) return {};
+    return write_file(path, edit(**text));
+}
+
+class HandBack {
+  public:
+    HandBack(const config::Config& config, const HandBackRequest& request)
+        : config_(config),
+          request_(request),
+          instance_(config::instance_of(config)),
+          report_{"hand-back", request.dry_run, {}} {}
+
+    Result<OperationReport> run() {
+        outcome_ = check();
+        if (outcome_ && request_.agree && !request_.dry_run) outcome_ = request_.agree(plan());
+
+        // The primary would be fenced when its agent stops.
+        if (may_fail_over())
+            step("lease", "turn off the lease and failover for the cluster", [&] { return end_lease(); });
+        step("agent", "stop and disable the service " + watch_unit(instance_), [&] { return stop_agent(); });
+        step("slots", "drop the slots that only the agent has advanced", [&] { return drop_slots(); });
+        step("logins", "remove pgcm from pg_hba.conf and " + passfile_of(server_), [&] { return remove_logins(); });
+        if (server_.is_debian_cluster())
+            step("units", "remove pgcm's drop-ins of systemd",
+                 [&] { return remove_debian_drop_ins(server_, instance_); });
+        if (goes_to_unit())
+            step("boot", "let systemd run the server, and start it at boot",
+                 [&] { return give_to_debian_unit(server_); });
+        if (!outcome_) return fail(outcome_.error());
+        return report_;
+    }
+
+  private:
+    void step(std::string name, std::string what, const std::function<Result<void>()>& work) {
+        if (outcome_)
+            outcome_ = operation::run_blocking_step(report_, request_.progress, std::move(name), std::move(what), work);
+    }
+
+    bool may_fail_over() const {
+        return config_.policy.quorum != Quorum::any || config_.policy.mode != FailoverMode::manual;
+    }
+    bool goes_to_unit() const { return server_.is_debian_cluster() && !under_patroni_; }
+
+    Result<void> check() {
+        if (!has_unix_users() || !is_superuser())
+            return fail(ErrorCode::usage, "root privileges are required to change system files and stop a service",
+                        "run the command with sudo");
+        if (exists(node::upgrade_marker(config_.state_dir)).value_or(false))
+            return fail(ErrorCode::refused, "an upgrade or a restore is in progress", "pgcm operation");
+        if (node::read_rotation(config_.state_dir).value_or(std::nullopt))
+            return fail(ErrorCode::refused, "a rotation of the passwords is not complete", "pgcm rotate tells why");
+
+        auto found = find_server(config_.server.data_dir, config_.server.bin_dir);
+        if (!found) return fail(found.error());
+        server_ = std::move(*found);
+        server_.passfile = config_.find(*config_.local)->conninfo.get("passfile").value_or("");
+        // At the next boot, a former primary would start beside the present one.
+        if (!server_.runs)
+            return fail(ErrorCode::refused, "server " + server_.called() + " is not running",
+                        "let the agent start or rejoin it first: pgcm status");
+        return find_superuser(server_, caller_login_)
+            .and_then([&] { return is_patroni_connected(server_); })
+            .map([&](bool is_connected) { under_patroni_ = is_connected; });
+    }
+
+    std::string plan() const {
+        auto text = "pgcm will no longer manage server " + server_.called() + ", which keeps running.";
+        if (may_fail_over()) text += "\nThe cluster will no longer fail over. Run this command on the other nodes too.";
+        if (!server_.is_debian_cluster()) text += "\nEnable a service of your own to start it at boot.";
+        if (!config_.network.virtual_ip.empty())
+            text += "\nNothing will keep the address " + config_.network.virtual_ip + " on the primary's host.";
+        return text;
+    }
+
+    // In a process of its own, which becomes the agent's user.
+    Result<void> end_lease() const {
+        return run_program(program(
+            {own_program(), "--config", config_.path, "config", "set", "failover.quorum=any", "failover.mode=manual"}));
+    }
+
+    Result<void> stop_agent() const {
+        return run_program(program({"systemctl", "disable", "--now", watch_unit(instance_)})).and_then([&] {
+            const AsOwner owner{parent_of(request_.lock_file)};
+            return remove_file(request_.lock_file);
+        });
+    }
+
+    Result<void> drop_slots() const {
+        std::vector<std::string> copies;
+        for (const auto& slot : request_.slot_copies) copies.push_back(literal(slot));
+        for (const auto& node : config_.nodes)
+            if (node.follows == config_.local->str())
+                std::erase(copies, literal(slot_name(config_.server.slot, node.name)));
+
+        const auto sql = fmt::format(
+            "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT "
+            "active AND (slot_name = {} OR pg_is_in_recovery() AND slot_name = ANY (ARRAY[{}]::name[]))",
+            literal(archive_slot), fmt::join(copies, ", "));
+        return query_as_superuser(server_, sql).map([](const Table&) {});
+    }
+
+    Result<void> remove_logins() const {
+        const auto hba_file = query_as_superuser(server_, "SHOW hba_file");
+        if (!hba_file) return fail(hba_file.error());
+        const auto without_pgcm = [](const std::string& text) { return node::without_role(text, "pgcm"); };
+        return edit_file(hba_file->single().value_or(""), node::without_own_hba_entries)
+            .and_then([&] { return edit_file(passfile_of(server_), without_pgcm); })
+            .and_then([&] { return query_as_superuser(server_, "SELECT pg_reload_conf()"); })
+            .map([](const Table&) {});
+    }
+
+    const config::Config& config_;
+    const HandBackRequest& request_;
+    const std::string instance_;
+    const Conninfo caller_login_ = clear_postgres_environment();
+    HostServer server_;
+    bool under_patroni_ = false;
+    OperationReport report_;
+    Result<void> outcome_;
+};
+
+}  // namespace
+
+Result<OperationReport> hand_back(const config::Config& config, const HandBackRequest& request) {
+    return HandBack{config, request}.run();
+}
+
+}  // namespace pgcm::bootstrap

@@ -1,0 +1,19 @@
+#pragma once
+// `pgcm hand-back`: undoes on one host what init or join did to its system, and leaves the server running.
+#include "commands/commands.hpp"
+
+namespace pgcm::bootstrap {
+
+struct HandBackRequest {
+    std::vector<std::string> slot_copies;  // that the agent keeps while the server is a standby
+    std::string lock_file;                 // the agent's
+    bool dry_run = false;
+    commands::Progress progress{};  // may be empty
+    commands::Agree agree{};        // may be empty
+};
+
+// Needs root and a local node. The first host also turns off the cluster's lease and failover. Can be repeated after an
+// interruption. Error: usage or refused, before anything is changed; else the step that failed.
+Result<OperationReport> hand_back(const config::Config& config, const HandBackRequest& request);
+
+}  // namespace pgcm::bootstrap
