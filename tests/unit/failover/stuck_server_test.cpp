@@ -58,11 +58,11 @@ TEST_F(StuckServer, OneWhoseLoginsFailIsRestartedOnce) {
 }
 
 TEST_F(StuckServer, AStandbyThatAStartDoesNotCureRejoins) {
-    a().vote = Vote{called("a")};
+    a().vote.emplace().holder = called("a");
     c().vote = a().vote;
     go_down(Reach::rejecting, "58P01");
     state.local_started_at = b().asked_at - 1ms;
-    EXPECT_EQ(decide().actions, (std::vector{Action{ActionKind::rejoin, called("a")}}));
+    EXPECT_EQ(decide().actions, (std::vector{Action{ActionKind::rejoin, called("a"), ""}}));
     EXPECT_TRUE(says_rule(Rule::logins_fail));
 
     const auto rejoins_after = [&](const auto& change) {
