@@ -196,6 +196,8 @@ class WitnessAndPooler(Rotation):
 
         pooler.kill()
         pooler.start()  # so that the agents log in again
+        until("an agent loads the primary's file",
+              lambda: any(row["name"] == "pgcm_node_1" for row in pooler.console("SHOW DATABASES")))
         self.cluster.healthy()
         self.cluster.pgcm(self.primary, "switchover", "--yes", seconds=120).expect(0)
         primary = self.cluster.healthy()
