@@ -5,6 +5,7 @@
 #include "failover/promises.hpp"
 #include "node/state_store.hpp"
 #include "node/workers.hpp"
+#include "operation/held_primary.hpp"
 #include "operation/store.hpp"
 #include "output/units.hpp"
 #include "postgres/protocol.hpp"
@@ -232,12 +233,19 @@ class Coordinator {
         return serving.map([&] { return holds; });
     }
 
+    // Once the agents are released, they may elect another one.
+    const Observation& present_primary(const View& view) const {
+        const auto serving = primaries(view, cluster_system(view));
+        return record_.is_released && serving.size() == 1 ? *serving.front() : *view.find(local_);
+    }
+
     Detail serve() {
         if (is_holding())
             if (auto serving = primary_.keep_serving(); !serving) return fail(serving.error());
         if (goes_forward()) (void)analyze_roughly(record_.new_copy);
 
-        const auto commits = serve_until(standbys_timeout, [this](const View&) { return primary_.can_commit(); });
+        const auto can_commit = [this](const View& view) { return operation::can_commit(present_primary(view)); };
+        const auto commits = serve_until(standbys_timeout, can_commit);
         if (!commits) return fail(commits.error());
         if (!*commits) return fail("commits still wait for a synchronous standby", "on the standbys: pgcm history");
         forget_former_version();
@@ -251,8 +259,9 @@ class Coordinator {
         std::vector<std::string> missing;
         const auto all_stream = [&](const View& view) {
             missing.clear();
+            const auto& primary = present_primary(view);
             for (const auto& node : view.nodes)
-                if (node.node != local_ && !streams(node, *view.find(local_), config().policy))
+                if (node.node != primary.node && !streams(node, primary, config().policy))
                     missing.push_back(node.node.str());
             return missing.empty();
         };
@@ -318,7 +327,9 @@ class Coordinator {
     Detail analyze() {
         // The last checkpoint is pg_upgrade's, with full_page_writes off, which rules out pg_rewind.
         (void)cluster_.query(local_, "CHECKPOINT");
-        return analyze_fully(record_.new_copy);
+        // The upgrade is complete, even if a failover has stopped the local server since.
+        const auto analyzed = analyze_fully(record_.new_copy);
+        return analyzed ? *analyzed : "run ANALYZE on the primary, because " + analyzed.error().what;
     }
 
     Detail remove_copy(const NodeName& node) {

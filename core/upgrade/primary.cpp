@@ -172,10 +172,6 @@ Result<void> HeldPrimary::keep_serving() {
     return serving_.query(*host_.config().local, "SELECT 1").map([](const postgres::Table&) {});
 }
 
-bool HeldPrimary::can_commit() const {
-    return operation::can_commit(local());
-}
-
 Result<void> HeldPrimary::write_first_lease() {
     const auto& config = host_.config();
     if (config.policy.quorum != Quorum::majority) return {};

@@ -22,8 +22,6 @@ class HeldPrimary {
     Result<void> make_primary(const Copy& copy);
     // Starts it again if needed, and lets the standbys follow.
     Result<void> keep_serving();
-    // By the last probe.
-    bool can_commit() const;
     // Lets the agent begin with a lease, if no other agent can have a vote.
     Result<void> write_first_lease();
 

@@ -90,6 +90,9 @@ class PowerLoss(Scenario):
         self.cluster.pgcm_as_root(command, node=self.cluster.primary())
         return self.settle()
 
+    def is_any_agent_held(self):
+        return any((node.state / "upgrade.hold").exists() for node in self.cluster)
+
     def lose_power_in(self, command, *steps):
         """Returns the version with which the operation has ended, by itself."""
         coordinator = self.cluster.primary()
@@ -104,6 +107,9 @@ class PowerLoss(Scenario):
                 if following:
                     frozen = watcher.submit(freeze_worker_in, coordinator, following, earlier_id)
                 for node in sorted(self.cluster, key=lambda node: node is coordinator):
+                    # The last step of a rollback comes after the release, so the others may replace the coordinator.
+                    if node is coordinator and (command, step) == (ROLLBACK, "serve") and not self.is_any_agent_held():
+                        self.cluster.wait_primary(coordinator, seconds=120)
                     node.machine.boot()
 
         version = self.settle()
