@@ -23,7 +23,8 @@ Result<int> hand_back(const ChangeOptions& flags, const Options& options) {
     if (!config) return fail(config.error());
 
     const auto agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
-    const bootstrap::HandBackRequest request{slot_copies_of(*config), agent::agent_lock_file(config->server.data_dir),
+    const auto slot_copies = [&] { return slot_copies_of(*config); };
+    const bootstrap::HandBackRequest request{slot_copies, agent::agent_lock_file(config->server.data_dir),
                                              flags.dry_run, progress(options), agree};
     const auto report = bootstrap::hand_back(*config, request);
     if (!report) return fail(report.error());

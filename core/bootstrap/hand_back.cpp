@@ -115,7 +115,7 @@ class HandBack {
 
     Result<void> drop_slots() const {
         std::vector<std::string> copies;
-        for (const auto& slot : request_.slot_copies) copies.push_back(literal(slot));
+        for (const auto& slot : request_.slot_copies()) copies.push_back(literal(slot));
         for (const auto& node : config_.nodes)
             if (node.follows == config_.local->str())
                 std::erase(copies, literal(slot_name(config_.server.slot, node.name)));

@@ -5,8 +5,9 @@
 namespace pgcm::bootstrap {
 
 struct HandBackRequest {
-    std::vector<std::string> slot_copies;  // that the agent keeps while the server is a standby
-    std::string lock_file;                 // the agent's
+    // The slots that the agent keeps on a standby. Called once it has stopped.
+    std::function<std::vector<std::string>()> slot_copies;
+    std::string lock_file;  // the agent's
     bool dry_run = false;
     commands::Progress progress{};  // may be empty
     commands::Agree agree{};        // may be empty

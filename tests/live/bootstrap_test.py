@@ -120,7 +120,7 @@ class Bootstrap(Scenario):
         """To the others, a server that asks for no password is like one that does not know it."""
         def probed():
             nodes = self.cluster.pgcm(self.first, "probe", "--json").json["nodes"]
-            return next(row for row in nodes if row["name"] == node.name)
+            return next(row for row in nodes if row["node"] == node.name)
 
         hba = node.data / "pg_hba.conf"
         original = hba.read_text()
