@@ -59,6 +59,7 @@ TEST_F(StuckServer, OneWhoseLoginsFailIsRestartedOnce) {
 
 TEST_F(StuckServer, AStandbyThatAStartDoesNotCureRejoins) {
     a().vote.emplace().holder = called("a");
+    a().vote->term = 5;
     c().vote = a().vote;
     go_down(Reach::rejecting, "58P01");
     state.local_started_at = b().asked_at - 1ms;
