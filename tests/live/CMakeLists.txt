@@ -141,7 +141,9 @@ endforeach()
 
 # All other groups run on PostgreSQL 15. tests/live/matrix runs any file on any version.
 pgcm_live_files(versions logical NEEDS root)
-pgcm_live_test(matrix_12 GROUP versions NEEDS root micromamba COMMAND ${live}/matrix --only quick 12)
+foreach(version 12 14 16)
+    pgcm_live_test(matrix_${version} GROUP versions NEEDS root micromamba COMMAND ${live}/matrix --only quick ${version})
+endforeach()
 foreach(version 13 17)
     pgcm_live_test(matrix_${version} GROUP versions NEEDS root COMMAND ${live}/matrix --only quick ${version})
 endforeach()
@@ -157,5 +159,5 @@ pgcm_live_test(site_settings_12 GROUP versions NEEDS root micromamba COMMAND ${l
 pgcm_live_test(hostile_schema_13 GROUP versions NEEDS root COMMAND ${live}/matrix --only hostile_schema 13)
 
 # Their timings are the shortest that are legal, and are to hold on two cores.
-set_tests_properties(live_lease live_partition live_role live_matrix_12 live_matrix_13 live_matrix_17
-    PROPERTIES RUN_SERIAL TRUE)
+set_tests_properties(live_lease live_partition live_role live_matrix_12 live_matrix_13 live_matrix_14 live_matrix_16
+    live_matrix_17 PROPERTIES RUN_SERIAL TRUE)
