@@ -1,0 +1,42 @@
+---
+- name: Check the variables
+  ansible.builtin.import_tasks: validate.yml
+  any_errors_fatal: true
+
+# An unreachable host leaves the play here, and the others go on. After this task, any failure stops all hosts.
+- name: Check whether the host has a configuration other than the package's example
+  ansible.builtin.command:
+    argv: [grep, --quiet, ^refused_until_edited, "{{ _pgcm_config }}"]
+    removes: "{{ _pgcm_config }}"
+  register: _pgcm_example
+  check_mode: false
+  changed_when: false
+  failed_when: _pgcm_example.rc not in [0, 1]
+  ignore_unreachable: false
+
+- name: Bring the cluster to the wanted state
+  any_errors_fatal: true
+  block:
+    - name: Find the cluster, and plan the changes
+      ansible.builtin.import_tasks: inspect.yml
+
+    - name: Start the agents and add the nodes
+      ansible.builtin.include_tasks: nodes.yml
+      when: not ansible_check_mode and (_pgcm_plan.stopped or _pgcm_plan.founder or _pgcm_plan.joining)
+
+    - name: Update one host at a time
+      ansible.builtin.include_tasks: update.yml
+      loop: "{{ [] if ansible_check_mode else _pgcm_plan.updating }}"
+      loop_control:
+        loop_var: _pgcm_turn
+
+    # In check mode, a cluster that does not exist yet cannot be asked.
+    - name: Configure the servers
+      when: not (ansible_check_mode and _pgcm_plan.founder)
+      block:
+        - name: Apply the settings
+          ansible.builtin.import_tasks: settings.yml
+
+        - name: Apply the entries of pg_hba.conf
+          ansible.builtin.import_tasks: hba.yml
+          when: pgcm_hba is not none and inventory_hostname == _pgcm_plan.operator

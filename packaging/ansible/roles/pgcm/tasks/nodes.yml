@@ -1,0 +1,56 @@
+---
+- name: Start the agents and add the nodes
+  any_errors_fatal: true
+  block:
+    - name: Start the agent of a member
+      ansible.builtin.systemd:
+        name: pgcm-watch
+        state: started
+        enabled: true
+      when: inventory_hostname in _pgcm_plan.stopped
+
+    - name: Install pgcm on the new hosts
+      when: inventory_hostname in _pgcm_plan.installing
+      block:
+        - name: Install the package
+          ansible.builtin.import_tasks: install.yml
+
+        - name: Mark the installation as complete
+          ansible.builtin.file:
+            path: "{{ _pgcm_unfinished_mark }}"
+            state: absent
+
+    - name: Create the cluster
+      when: inventory_hostname == _pgcm_plan.founder
+      block:
+        # An interrupted init may have written the configuration, after which --durability is refused.
+        - name: Run pgcm init
+          ansible.builtin.command:
+            argv: "{{ ['pgcm', 'init', '--yes', '--quiet', '--table'] + _pgcm_node_options + _pgcm_init_options }}"
+          vars:
+            _pgcm_init_options: >-
+              {{ {'--cluster': pgcm_cluster_name,
+                  '--durability': '' if _pgcm_host.configured else pgcm_durability,
+                  '--restart': pgcm_allow_restart | bool} | pgcm_options }}
+          register: _pgcm_init
+          no_log: true
+          changed_when: true
+          failed_when: false
+
+        - name: Report the failure of pgcm init
+          ansible.builtin.fail:
+            msg: "{{ _pgcm_init.stderr | default('pgcm init did not run', true) }}"
+          when: _pgcm_init.rc | default(1) != 0
+
+    - name: Add one host at a time
+      ansible.builtin.include_tasks: join.yml
+      loop: "{{ _pgcm_plan.joining }}"
+      loop_control:
+        loop_var: _pgcm_turn
+
+    # With a member down the cluster stays degraded, and the new host may be its replacement.
+    - name: Wait for a healthy cluster
+      ansible.builtin.command:
+        argv: "{{ _pgcm_wait_for_health }}"
+      when: inventory_hostname == _pgcm_plan.operator and _pgcm_plan.has_all_members
+      changed_when: false

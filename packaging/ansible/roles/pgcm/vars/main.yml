@@ -1,0 +1,18 @@
+---
+_pgcm_config: /etc/pgcm/pgcm.toml
+
+# The file that was installed last. Its checksum distinguishes two builds with the same version.
+_pgcm_package_copy: /var/cache/pgcm-ansible.deb
+# Exists until an installation is complete, so that the next run repeats one that was interrupted.
+_pgcm_unfinished_mark: /var/cache/pgcm-ansible.unfinished
+
+_pgcm_apt_package: "{{ 'pgcm' if pgcm_package_version in ['present', 'latest'] else 'pgcm=' ~ pgcm_package_version }}"
+_pgcm_package: "{{ _pgcm_package_copy if pgcm_package_file else _pgcm_apt_package }}"
+
+# The command module expands $NAME and ~ in its arguments. Text from variables therefore reaches pgcm through xargs,
+# as one argument for each line of standard input.
+_pgcm_with_stdin_arguments: [xargs, '--delimiter=\n', --exit, pgcm]
+
+_pgcm_node_options: >-
+  {{ {'--name': pgcm_node_name, '--address': pgcm_address, '--pgdata': pgcm_data_dir} | pgcm_options }}
+_pgcm_wait_for_health: [pgcm, status, --wait, --table, "--timeout={{ pgcm_health_timeout }}s"]
