@@ -120,7 +120,8 @@ foreach(name defaults etcd_failover bootstrap_schema state_directory own_files r
 endforeach()
 
 pgcm_live_files(hosts reboot shutdown package upgrade manual_setup manual_operations bootstrap_hosts sudo newcomer life
-    ordinary manual_monitoring manual_scripting NEEDS hosts)
+    ordinary manual_monitoring manual_scripting ansible NEEDS hosts)
+set_tests_properties(live_ansible PROPERTIES TIMEOUT 1500)
 # Two build pgcm, and the writers of the third need both cores.
 set_tests_properties(live_manual_setup live_upgrade live_reboot PROPERTIES RUN_SERIAL TRUE)
 

@@ -60,6 +60,24 @@ def _create(root):
         seconds=600, environment=environment).expect(0)
 
 
+def extra_package(name):
+    """The .deb files of a Debian package and of its dependencies that the image lacks. Downloaded once."""
+    root = image()
+    folder = CACHE / "extra" / name
+    stamp, version = folder / "complete", str((CACHE / "complete").stat().st_mtime_ns)
+    with open(CACHE / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not stamp.exists() or stamp.read_text() != version:
+            run("rm", "-rf", folder).expect(0)
+            (folder / "partial").mkdir(parents=True)
+            settings = (f"Dir::State::status={root}/var/lib/dpkg/status", f"Dir::Cache::archives={folder}",
+                        "Dir::Cache::pkgcache=", "Dir::Cache::srcpkgcache=", "APT::Sandbox::User=root")
+            run("apt-get", "install", "--yes", "--download-only", "--no-install-recommends",
+                *(f"--option={setting}" for setting in settings), name, seconds=300).expect(0)
+            stamp.write_text(version)
+    return sorted(folder.glob("*.deb"))
+
+
 @functools.cache
 def package(version=None):
     """The contents of a .deb file of the current build."""
