@@ -1,11 +1,14 @@
 #!/usr/bin/python3
 """The role in packaging/ansible, run by Debian's ansible-core through SSH and sudo against hosts with systemd. Root."""
+import itertools
 import json
 import re
+import runpy
+import unittest
 
 from ansible_hosts import AnsibleHosts, repacked
 from debian import MAIN
-from host_image import package
+from host_image import SOURCE, package
 from manual import blocks
 from newcomer_test import Hosts
 from scenario import main
@@ -30,6 +33,40 @@ pgcm_hba:
   - host  shop  reports  192.0.2.0/24  scram-sha-256
   - {ODD_ENTRY}
 """
+
+FILTERS = runpy.run_path(SOURCE / "packaging/ansible/roles/pgcm/filter_plugins/pgcm.py")
+
+
+def member(name, primary, nodes="abc", **state):
+    status = {"local": name, "primary": primary, "nodes": [{"node": node} for node in nodes]}
+    return {"configured": True, "enabled": True, "active": True, "needs_package": False, "status": status, **state}
+
+
+class Filters(unittest.TestCase):
+    """The decisions for which a playbook run each would take too long."""
+
+    def test_unsafe_plans_are_refused(self):
+        blank = member("c", None, configured=False, enabled=False, status={})
+        cases = {
+            "different primaries: a, b": {"a": member("a", "a", "a"), "b": member("b", "b", "b"), "c": blank},
+            "no primary": {"a": member("a", None), "c": blank},
+            "no agent is enabled": {"a": blank, "b": member("b", "a", enabled=False), "c": blank},
+            "c cannot join without the host of the primary a": {"b": member("b", "a"), "c": blank},
+            "failed on a: line 3": {"a": member("a", None, status={}, status_error="line 3"), "b": member("b", "b")}}
+        for refusal, hosts in cases.items():
+            self.assertIn(refusal, FILTERS["plan"](hosts, list("abc"))["refusal"])
+
+    def test_edits_reach_any_list_of_entries(self):
+        lists = [list(order) for length in range(5) for order in itertools.permutations("abcd", length)]
+        for before, wanted in itertools.product(lists, lists):
+            lines = [{"source": "cluster", "entry": entry} for entry in before]
+            edits = FILTERS["hba_edits"](wanted, {"nodes": [{"name": "p1", "entries": lines}]}, "p1")
+            entries = list(before)
+            for verb, *options, entry in edits:
+                entries = [other for other in entries if other != entry]
+                if verb == "add":
+                    entries.insert(int(options[-1].removeprefix("--position=")) - 1, entry)
+            self.assertEqual((entries, edits == []), (wanted, before == wanted))
 
 
 class Role(Hosts):
@@ -102,7 +139,8 @@ class Role(Hosts):
 
     def test_1_bad_variables_and_check_mode_change_nothing(self):
         cases = {
-            "{pgcm_setings: {}, pgcm_hba: host all all all trust, pgcm_allow_restart: maybe, pgcm_package_file: /no}":
+            "{pgcm_setings: {}, pgcm_hba: host all all all trust, pgcm_allow_restart: maybe,"
+            " pgcm_package_file: '{{ playbook_dir }}/site.yml'}":
                 ["pgcm_setings is not a variable", "pgcm_hba must be a list", "pgcm_allow_restart must be true or",
                  "pgcm_package_file must be"],
             '{pgcm_settings: {--restart: 1, work_mem: [1], a: "1\\nb=2"}, pgcm_hba: [all all], pgcm_group: other}':
@@ -122,7 +160,8 @@ class Role(Hosts):
 
     def test_2_an_interrupted_creation_continues(self):
         p1, p2, p3 = self.members
-        self.cluster.set_variables("{pgcm_cluster_name: shop, pgcm_durability: strict}")
+        self.cluster.set_variables("{pgcm_cluster_name: shop, pgcm_durability: strict, pgcm_allow_restart: true,"
+                                   " pgcm_settings: {work_mem: 16MB, shared_buffers: 24MB}}")
         self.sh(p1, "systemctl mask pgcm-watch")
         self.assertIn("masked", self.play(APPLY, FAILED).errors(), "the last step of init fails, and says why")
         self.sh(p1, "systemctl unmask pgcm-watch")
@@ -144,11 +183,11 @@ class Role(Hosts):
 
         self.play()
         self.assertEqual(self.agent(p3, "status").json["cluster"], "shop")
-        self.assertIs(self.primary(), p1)
+        self.assertIsNot(self.primary(), p1, "the rolling restart ends with a switchover")
         self.assertEqual(self.agent(p3, "config show --json").json["cluster"]["durability"], "strict")
         for node in self.members:
             self.assertEqual(self.sql(node, "SELECT system_identifier FROM pg_control_system()"), system)
-            self.assertEqual(self.sql(node, "SHOW work_mem"), "16MB")
+            self.assertEqual(self.sql(node, "SHOW work_mem; SHOW shared_buffers"), "16MB\n24MB")
             self.assertEqual(self.entries(node), [EXAMPLE_ENTRY])
         self.assert_converged()
 
@@ -185,7 +224,9 @@ class Role(Hosts):
         until("the standby follows", lambda: len(self.cluster.streaming(new)) == 1)
         self.assert_converged(UNREACHABLE, survivors)
 
-        (self.cluster.control / "other.deb").write_bytes(repacked("98"))
+        # Another file with the installed version is an update too, and so needs a healthy cluster.
+        version = self.sh(new, "dpkg-query --show --showformat='${Version}' pgcm").out
+        (self.cluster.control / "other.deb").write_bytes(repacked(version))
         update = f"{APPLY} -e pgcm_package_file={self.cluster.control}/other.deb -e pgcm_health_timeout=2"
         self.assertIn("degraded", self.play_without_effect(update, FAILED, survivors).errors())
 
@@ -242,8 +283,10 @@ class Role(Hosts):
         self.assertEqual(self.play(latest).changed(), [stopped.name])
         self.assertEqual([node for node, version in zip(self.members, self.versions()) if version == "99.2"],
                          [stopped, self.p4])
-        pinned = f"{from_apt} -e pgcm_package_version=99.2 --limit {stopped.name},p4"
-        self.assertEqual(self.play_without_effect(pinned).changed(), [])
+        pinned = f"{from_apt} --limit p4 -e pgcm_package_version="
+        self.assertEqual(self.play_without_effect(pinned + "99.2").changed(), [])
+        self.assertIn("Version '99.3' for 'pgcm' was not found",
+                      self.play_without_effect(pinned + "99.3", FAILED).errors())
 
 
 if __name__ == "__main__":

@@ -8,6 +8,8 @@ from typing import Any, Callable, Iterable, Mapping
 
 Document = Mapping[str, Any]
 
+DEB_MAGIC = b"!<arch>\ndebian-binary"
+
 # --- variables
 
 
@@ -20,13 +22,17 @@ def matches(pattern: str) -> Callable[[Any], bool]:
 
 
 def is_package_file(value: Any) -> bool:
-    return value == "" or (is_line(value) and os.path.isabs(value) and os.path.isfile(value))
+    if not (is_line(value) and os.path.isabs(value) and os.path.isfile(value)):
+        return False
+    with open(value, "rb") as file:
+        return file.read(len(DEB_MAGIC)) == DEB_MAGIC
 
 
 # The command module would expand $NAME in an option.
 VARIABLES: dict[str, tuple[Callable[[Any], bool], str]] = {
     "pgcm_group": (matches(".+"), "the name of an inventory group"),
-    "pgcm_package_file": (is_package_file, "empty, or the absolute path of an existing file on the control node"),
+    "pgcm_package_file": (lambda value: value == "" or is_package_file(value),
+                          "empty, or the absolute path of a .deb file on the control node"),
     "pgcm_package_version": (matches(r"present|latest|\d[\w.+~:-]*"), "present, latest, or a version in quotes"),
     "pgcm_cluster_name": (matches(r"[^$]+"), "a name without $"),
     "pgcm_durability": (matches("|adaptive|auto|strict|relaxed|async"),
@@ -162,8 +168,8 @@ def plan(hosts: Mapping[str, Document], group: list[str]) -> dict[str, Any]:
     outdated = [name for name, host in hosts.items() if host["needs_package"]]
     planned["stopped"] = [name for name in members if not (hosts[name]["enabled"] and hosts[name]["active"])]
     planned["installing"] = [name for name in outdated if name not in members]
-    primary: str = planned["primary"]
-    planned["updating"] = sorted((name for name in outdated if name in members), key=lambda name: name == primary)
+    standbys_first = [name for name in members if name != planned["primary"]] + [planned["primary"]]
+    planned["updating"] = [name for name in standbys_first if name in outdated and name in members]
 
     changes = {"start the agent": planned["stopped"], "install pgcm": planned["installing"],
                "create the cluster": [planned["founder"]], "join the cluster": planned["joining"],

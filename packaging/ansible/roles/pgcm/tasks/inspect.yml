@@ -29,19 +29,17 @@
 - name: Update apt's package lists
   ansible.builtin.command:  # noqa: command-instead-of-module
     argv: [apt-get, update]
-  when: not pgcm_package_file and pgcm_package_version != 'present'
+  when: _pgcm_follows_apt
   changed_when: false
 
-# This fails if apt does not know the package. The installation then reports the cause.
+# A failure is final only with fresh lists. Otherwise the installation updates them, or copies the file, and tries again.
 - name: Ask apt whether it would install the package
   ansible.builtin.command:  # noqa: command-instead-of-module
-    argv: "{{ ['apt-get', 'install', '--simulate', _pgcm_package] + (['--no-upgrade'] if _pgcm_keeps else []) }}"
-  vars:
-    _pgcm_keeps: "{{ not pgcm_package_file and pgcm_package_version == 'present' }}"
+    argv: "{{ _pgcm_apt_install + ['--simulate'] }}"
   register: _pgcm_simulation
   check_mode: false
   changed_when: false
-  failed_when: false
+  failed_when: _pgcm_simulation.rc != 0 and _pgcm_follows_apt and not ansible_check_mode
 
 - name: Summarize the state of the host
   ansible.builtin.set_fact:

@@ -15,21 +15,18 @@
 - name: Update apt's package lists for the dependencies
   ansible.builtin.command:  # noqa: command-instead-of-module
     argv: [apt-get, update]
-  when: pgcm_package_file != '' or pgcm_package_version == 'present'
+  when: not _pgcm_follows_apt
   changed_when: false
 
 # The apt module cannot reinstall, and so would skip another build of the same version.
 - name: Install the package
   ansible.builtin.command:  # noqa: command-instead-of-module
-    argv:
-      - apt-get
-      - install
-      - --yes
+    argv: "{{ _pgcm_apt_install + _pgcm_apt_options }}"
+  vars:
+    _pgcm_apt_options:
       - --reinstall
-      - --no-remove
       - --option=DPkg::Options::=--force-confold
       - --option=DPkg::Lock::Timeout=300
-      - "{{ _pgcm_package }}"
   environment:
     DEBIAN_FRONTEND: noninteractive
   changed_when: true

@@ -29,7 +29,7 @@
       ansible.builtin.fail:
         msg: >-
           the agent of {{ inventory_hostname }} does not run the new version; see pgcm config check
-          and /usr/sbin/policy-rc.d there, then run the playbook again
+          and /usr/sbin/policy-rc.d there, then restart pgcm-watch and run the playbook again
       when: _pgcm_same_program.rc != 0
 
     - name: Wait for a healthy cluster after the update

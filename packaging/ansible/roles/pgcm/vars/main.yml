@@ -8,6 +8,10 @@ _pgcm_unfinished_mark: /var/cache/pgcm-ansible.unfinished
 
 _pgcm_apt_package: "{{ 'pgcm' if pgcm_package_version in ['present', 'latest'] else 'pgcm=' ~ pgcm_package_version }}"
 _pgcm_package: "{{ _pgcm_package_copy if pgcm_package_file else _pgcm_apt_package }}"
+_pgcm_follows_apt: "{{ not pgcm_package_file and pgcm_package_version != 'present' }}"
+_pgcm_apt_install: >-
+  {{ ['apt-get', 'install', '--yes', '--no-remove', _pgcm_package]
+     + ([] if pgcm_package_file or _pgcm_follows_apt else ['--no-upgrade']) }}
 
 # The command module expands $NAME and ~ in its arguments. Text from variables therefore reaches pgcm through xargs,
 # as one argument for each line of standard input.
