@@ -69,7 +69,7 @@ Result<std::string> with_files_of_this_host(std::string toml, const config::Conf
         if (!own && file.is_conninfo_option) continue;
         if (!own)
             return fail(
-                ErrorCode::refused,
+                ErrorCode::usage,
                 fmt::format("the cluster's {}.{} is {}, which is missing here", file.section, file.key, file.path),
                 fmt::format("this host needs the files that [{}] names on the other nodes, at the same paths "
                             "or with its own name in them",

@@ -10,7 +10,7 @@ struct JoiningHost {
 };
 
 // `toml` is the text of `cluster`. In place of each file that is missing here, the result names that of the host's own
-// pgcm.toml, or the one that has this host's name or address in place of a member's. Error: refused; there is none.
+// pgcm.toml, or the one that has this host's name or address in place of a member's. Error: usage; there is none.
 Result<std::string> with_files_of_this_host(std::string toml, const config::Config& cluster, const JoiningHost& host);
 
 }  // namespace pgcm::bootstrap

@@ -310,7 +310,9 @@ class Init {
         if (auto checked = check_requested_durability(); !checked) return checked;
         if (keeps_configuration_) return {};
         const auto node = node_name(request_);
-        toml_ = for_this_host(with_etcd(new_configuration(node), request_.etcd), node, server_);
+        auto etcd = request_.etcd;
+        etcd.endpoints.insert(etcd.endpoints.end(), added_endpoints_.begin(), added_endpoints_.end());
+        toml_ = for_this_host(with_etcd(new_configuration(node), etcd), node, server_);
         auto parsed = config::parse(toml_, request_.config_file, {node, ""});
         if (parsed) {
             config_ = std::move(*parsed);

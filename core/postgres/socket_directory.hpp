@@ -1,4 +1,5 @@
 #pragma once
+// Where a server has its Unix-domain socket.
 #include <filesystem>
 #include <string>
 

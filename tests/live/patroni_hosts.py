@@ -7,6 +7,7 @@ import subprocess
 from debian import NETWORK, DebianCluster
 from host_image import SOURCE
 from pgbench import APP, Pgbench, create_application
+from processes import run
 from servers import debian_packages
 from systemd_host import Host
 from waiting import until
@@ -155,6 +156,12 @@ yaml.safe_dump(settings, open(path, "w"))
 class SiteHosts(PatroniHosts):
     """Debian 13's Patroni 4. Each node names only its own member of etcd, and has a certificate of its own name."""
     check, api = "check port 8008 check-ssl verify none", "https"
+
+    @staticmethod
+    def _psql(node, text):
+        """Debian's psql would take the socket directory "." for a host name."""
+        run(*node.in_network("psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-h", "/var/run/postgresql", "-f", "-"),
+            stdin=text).expect(0)
 
     def _customize(self, node):
         certificate = f"/etc/patroni/{node.name}.pem"

@@ -143,7 +143,7 @@ TEST(PatroniImport, the_dynamic_configuration_replaces_bootstrap_dcs) {
     const auto outcome =
         converted({"maximum_lag_on_failover: 45\npostgresql: {use_slots: false, use_pg_rewind: no}", node_file});
     EXPECT_EQ(outcome.config.policy.max_lag_bytes, 45U);
-    EXPECT_FALSE(outcome.config.policy.max_lag_bytes);
+    EXPECT_FALSE(converted({"ttl: 45", node_file}).config.policy.max_lag_bytes);
     EXPECT_EQ(outcome.config.server.slot, "");
     EXPECT_EQ(outcome.config.server.methods.size(), 1U);
     EXPECT_TRUE(outcome.warns("bootstrap.dcs.ttl: the dynamic configuration has replaced them"));

@@ -96,6 +96,7 @@ stop = ["a", "b"]
                                           {"follows", nullptr},
                                           {"delay_ms", 0},
                                           {"reads", true},
+                                          {"tags", nullptr},
                                           {"slot", nullptr},
                                           {"maintenance", nullptr}}));
     EXPECT_EQ(document["timing"]["scan_period_ms"], 1000);
