@@ -22,7 +22,8 @@ class CommandPairs(PooledCluster):
         return [["switchover", "--yes"], ["pause"], ["maintenance", standby], ["restart", standby, "--yes"],
                 ["restart", "--rolling", "--yes"], ["rebuild", standby, "--yes"], ["settings", "work_mem=5MB", "--yes"],
                 ["hba", "add", RULE, "--yes"], ["alter", standby, "priority=7"], ["config", "set", "lease.ttl=6s"],
-                ["rotate", "--yes"], ["remove", standby, "--yes"], ["witness", "add", "w1", f"host={self.cluster.subnet}.9"],
+                ["rotate", "--yes"], ["remove", standby, "--yes"],
+                ["witness", "add", "w1", f"host={self.cluster.subnet}.9"],
                 ["upgrade", "--to", "17", "--bin-dir", str(bin_dir(17)), "--yes"]]
 
     def state(self):

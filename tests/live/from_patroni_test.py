@@ -267,7 +267,8 @@ class Site(FromPatroni):
 
     def test_1_takeover(self):
         primary, standby = self.primary_first()
-        until("Patroni copies its slots", lambda: standby.role() and {"barman", "feed"} <= set(self.slots_on(standby)), 90)
+        until("Patroni copies its slots",
+              lambda: standby.role() and {"barman", "feed"} <= set(self.slots_on(standby)), 90)
         self.cluster.wait_patroni(primary, True)
         self.assertRegex(self.ask(primary, "patroni").json["patroni"]["version"], r"^4\.")
         type(self).patroni_metrics = self.metric_names(primary) | self.metric_names(standby)

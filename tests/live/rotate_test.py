@@ -71,7 +71,8 @@ class Rotation(DefaultCluster):
         for node in self.cluster:
             self.assertEqual(node.secrets(), after)
             for role in ("pgcm", "replicator"):
-                self.assertEqual((node.accepts(role, self.before[role]), node.accepts(role, after[role])), (False, True))
+                self.assertFalse(node.accepts(role, self.before[role]))
+                self.assertTrue(node.accepts(role, after[role]))
             until("pg_hba.conf is as before", lambda: "pgcm_rotation" not in (node.data / "pg_hba.conf").read_text())
         primary.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
         self.cluster.healthy()
