@@ -142,7 +142,9 @@ settings = yaml.safe_load(open(path))
 settings["etcd3"] = {"host": address + ":2379"}
 settings["restapi"].update(certfile=f"/etc/patroni/{name}.pem", keyfile=f"/etc/patroni/{name}.pem")
 settings["tags"] = {"dc": "dc-" + name}
-settings["ctl"] = {"insecure": True}
+settings["postgresql"]["authentication"]["superuser"]["password"] = "to copy logical slots"
+settings["restapi"]["listen"] = "0.0.0.0:8008"
+settings["ctl"] = {"insecure": True, "cacert": f"/etc/patroni/{name}.pem"}  # the hosts have no CA bundle
 settings["postgresql"]["parameters"]["unix_socket_directories"] = ".,/var/run/postgresql"
 dcs = settings["bootstrap"]["dcs"]
 dcs["loop_wait"] = 2
