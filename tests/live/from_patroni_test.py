@@ -278,7 +278,7 @@ class Site(FromPatroni):
             self.assertNotIn("pause", self.ask(primary, "patroni").json)
             self.prepare()
             self.hand_over()
-        self.assert_check_finds("sync_strict_short")
+        self.assert_check_finds("logical_slots_missing", "sync_strict_short")
         for node in self.cluster:
             shown = node.shell("sudo pgcm config show --json").expect(0).json
             self.assertCountEqual(shown["lease"]["etcd"], [f"http://{endpoint}" for endpoint in self.cluster.etcd])
