@@ -90,4 +90,13 @@ asio::awaitable<Result<postgres::Table>> AdminClient::query(std::string sql) {
     co_return table;
 }
 
+asio::awaitable<Result<void>> connect_all(std::list<AdminClient>& agents, std::string operation) {
+    for (auto& client : agents)
+        if (auto opened = co_await client.open(); !opened) co_return failed_to(operation, opened.error());
+    for (auto& client : agents)
+        if (auto ready = co_await client.authenticate(); !ready)
+            co_return failed_to(operation + " on " + client.node().str(), ready.error());
+    co_return Result<void>{};
+}
+
 }  // namespace pgcm::commands

@@ -1,5 +1,7 @@
 #pragma once
 // Sends requests to the AdminService of one node's agent, authenticated by this host's admin key.
+#include <list>
+
 #include "commands/commands.hpp"
 #include "node/admin/channel.hpp"
 #include "node/child_call.hpp"
@@ -43,6 +45,9 @@ inline tl::unexpected<Error> failed_to(const std::string& operation, Error error
     error.what = "could not " + operation + ": " + error.what;
     return fail(std::move(error));
 }
+
+// Opens all sessions, and then authenticates each. `operation` is for the error, as in "change pg_hba.conf".
+asio::awaitable<Result<void>> connect_all(std::list<AdminClient>& agents, std::string operation);
 
 // A session of pgcm's role in the database that has the tables of `pgcm init`.
 postgres::Conninfo schema_conninfo(const config::Config& config, const NodeName& node);

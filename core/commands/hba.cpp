@@ -72,14 +72,7 @@ class HbaCommand {
         return {};
     }
 
-    asio::awaitable<Result<void>> connect() {
-        for (auto& client : agents_)
-            if (auto opened = co_await client.open(); !opened)
-                co_return failed_to("change pg_hba.conf", opened.error());
-        for (auto& client : agents_)
-            if (auto ready = co_await client.authenticate(); !ready) co_return failed_on(client, ready.error());
-        co_return Result<void>{};
-    }
+    asio::awaitable<Result<void>> connect() { return connect_all(agents_, "change pg_hba.conf"); }
 
     asio::awaitable<Result<void>> plan(const HbaEdit& edit) {
         // Recovers entries whose commit was lost. A failure must not prevent the removal of the entry that causes it.

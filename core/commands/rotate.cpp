@@ -76,14 +76,7 @@ class RotateCommand {
         return {};
     }
 
-    asio::awaitable<Result<void>> connect() {
-        for (auto& client : agents_)
-            if (auto opened = co_await client.open(); !opened)
-                co_return failed_to("rotate the secrets", opened.error());
-        for (auto& client : agents_)
-            if (auto ready = co_await client.authenticate(); !ready) co_return failed_on(client, ready.error());
-        co_return Result<void>{};
-    }
+    asio::awaitable<Result<void>> connect() { return connect_all(agents_, "rotate the secrets"); }
 
     asio::awaitable<Result<void>> order_all(const char* operation) {
         for (auto& client : agents_)
