@@ -76,7 +76,8 @@ class HandBack {
         if (exists(node::upgrade_marker(config_.state_dir)).value_or(false))
             return fail(ErrorCode::refused, "an upgrade or a restore is in progress", "pgcm operation");
         if (node::read_rotation(config_.state_dir).value_or(std::nullopt))
-            return fail(ErrorCode::refused, "a rotation of the passwords is not complete", "pgcm rotate tells why");
+            return fail(ErrorCode::refused, "a rotation of the passwords is not complete",
+                        "the primary's agent logs who still has the previous ones: journalctl -u pgcm-watch");
 
         auto found = find_server(config_.server.data_dir, config_.server.bin_dir);
         if (!found) return fail(found.error());
