@@ -44,7 +44,8 @@ class Operations(Procedures):
 
         def missing():
             return documented - {"pgcm_alert"} - set(self.p1.shell(metrics).out.split())  # there is no alert now
-        until(lambda: f"the metrics {missing()}", lambda: not missing())  # the first lease begins after the lock delay
+        # The first lease begins after the lock delay. This cluster has no backups; backup_test.py finds their metric.
+        until(lambda: f"the metrics {missing()}", lambda: missing() == {"pgcm_backup_last_timestamp_seconds"})
 
         (logs,) = blocks(MONITORING, "Logs")
         (first_steps,) = blocks(TROUBLESHOOTING, "First steps")
