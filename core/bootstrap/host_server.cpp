@@ -15,6 +15,10 @@ namespace {
 
 const std::string package_sockets = "/var/run/postgresql";
 
+// Of a new server. Every host has it, whereas a standby does not start without the primary's locale. Without the
+// option initdb would take C from program(), and with it the encoding SQL_ASCII, which accepts invalid text.
+const std::string locale_option = "--locale=C.UTF-8";
+
 HostServer debian_cluster(const std::string& version, const std::string& name) {
     HostServer server;
     server.version = version;
@@ -159,10 +163,11 @@ Result<void> create_directory_for(const HostServer& server, const std::string& p
 
 Result<void> create_server(const HostServer& server) {
     if (server.is_debian_cluster())
-        return run_program(program({"pg_createcluster", server.version, server.name, "--", "--data-checksums"}));
+        return run_program(
+            program({"pg_createcluster", locale_option, server.version, server.name, "--", "--data-checksums"}));
 
     if (auto made = create_directory_for(server, parent_of(server.data_dir)); !made) return made;
-    const auto initdb = program({server.bin_dir + "/initdb", "-D", server.data_dir, "--data-checksums",
+    const auto initdb = program({server.bin_dir + "/initdb", "-D", server.data_dir, "--data-checksums", locale_option,
                                  "--auth-local=peer", "--auth-host=scram-sha-256"},
                                 server.owner);
     if (auto made = run_program(initdb); !made) return made;

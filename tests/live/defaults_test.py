@@ -18,6 +18,10 @@ class Defaults(DefaultCluster):
         self.assertRegex(self.cluster.pgcm(self.primary, "status", "--table").out,
                          "(?m)^guarantee any 1 of 3 nodes may fail; no acknowledged commit is lost; failover after")
 
+    def test_a_new_cluster_stores_unicode(self):
+        for node in self.cluster:
+            self.assertEqual(node.sql("SELECT current_setting('server_encoding'), upper('é')"), [("UTF8", "É")])
+
     def test_crashed_server_is_restarted(self):
         timeline, postmaster = self.primary.timeline(), self.primary.postmaster()
         self.primary.sql("CHECKPOINT", 30)

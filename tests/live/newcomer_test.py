@@ -48,6 +48,7 @@ class Newcomer(Hosts):
         self.assertEqual(self.sh(p1, "pg_lsclusters -h").out, "", "a dry run makes nothing")
         line = self.line(p1)
         self.assertEqual(self.healthy(p1, "p1"), "p1")
+        self.assertEqual(self.sql(p1, "SELECT current_setting('server_encoding'), upper('é')"), "UTF8|É")
         own = "/var/lib/postgresql/serve.toml"  # of a host without a node: it keeps no list of members
         self.sh(p1, f"(cat /etc/pgcm/pgcm.toml; printf '[state]\\ndir = \"/nowhere\"\\n') >{own}")
         self.sh(p1, f"(setsid sudo -u postgres pgcm -c {own} serve --listen 127.0.0.1:9980 >/dev/null 2>&1 &)")
