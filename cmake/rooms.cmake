@@ -6,6 +6,9 @@ target_compile_options(pgcm_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow 
 # allocation of Asio's coroutine frames for a plain operator new.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
     target_compile_options(pgcm_options INTERFACE -Wno-restrict -Wno-mismatched-new-delete)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # GCC 14 still misreads Asio's allocation, and takes the move of a std::variant to read all its alternatives.
+    target_compile_options(pgcm_options INTERFACE -Wno-mismatched-new-delete -Wno-maybe-uninitialized)
 endif()
 # Of several files in one it takes what is in their unnamed namespaces for something that others could see.
 if(CMAKE_UNITY_BUILD)
