@@ -20,7 +20,8 @@ function(pgcm_test name)
 endfunction()
 
 # The target tests_GROUP builds what the tests of a group run.
-foreach(group default hosts production liveness membership planned upgrade backup clients fleets live faults versions packages windows analysis random)
+foreach(group default hosts ansible debian13 debian13_tools production liveness membership planned upgrade backup clients
+    fleets live faults versions packages windows analysis random)
     add_custom_target(tests_${group})
     if(NOT group MATCHES "windows|analysis|random")
         add_dependencies(tests_${group} pgcm)

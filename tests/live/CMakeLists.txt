@@ -70,7 +70,7 @@ pgcm_planned_test(rollback_power hosts upgrade_power PowerLoss.test_rollback)
 
 set(group backup)
 pgcm_planned_test(archive_gap root archive_gap)
-pgcm_planned_test(backup_setup root backup SetUp AsynchronousArchiving Layouts SiteProgram NewCluster)
+pgcm_planned_test(backup_setup root backup SetUp AsynchronousArchiving Layouts SiteProgram RotatedKey NewCluster)
 pgcm_planned_test(restore root backup Restore)
 pgcm_planned_test(restore_hosts hosts restore_hosts Failovers NewCluster)
 pgcm_planned_test(manual_backup hosts manual_backup)
@@ -120,10 +120,35 @@ foreach(name defaults etcd_failover bootstrap_schema state_directory own_files r
 endforeach()
 
 pgcm_live_files(hosts reboot shutdown package upgrade manual_setup manual_operations bootstrap_hosts sudo newcomer life
-    ordinary manual_monitoring manual_scripting ansible NEEDS hosts)
-set_tests_properties(live_ansible PROPERTIES TIMEOUT 1500)
+    ordinary manual_monitoring manual_scripting NEEDS hosts)
 # Two build pgcm, and the writers of the third need both cores.
 set_tests_properties(live_manual_setup live_upgrade live_reboot PROPERTIES RUN_SERIAL TRUE)
+
+pgcm_live_files(ansible ansible NEEDS hosts)
+set_tests_properties(live_ansible PROPERTIES TIMEOUT 1500)
+
+# ctest adds these two to any selection of the tests on Debian 13.
+set(on_debian13 env PGCM_TEST_DEBIAN=13 ${PGCM_PYTHON} -B)
+pgcm_test(debian13_package GROUP debian13 TIMEOUT 1500 NEEDS hosts COMMAND ${PROJECT_SOURCE_DIR}/packaging/build deb13
+    PROPERTIES FIXTURES_SETUP debian13 RUN_SERIAL TRUE)
+pgcm_test(debian13_image GROUP debian13 TIMEOUT 1500 NEEDS hosts COMMAND ${on_debian13} ${live}/host_image.py
+    PROPERTIES FIXTURES_SETUP debian13)
+# pgcm_debian13_test(GROUP FILE [CLASS...])
+function(pgcm_debian13_test group file)
+    pgcm_live_test(debian13_${file} GROUP ${group} NEEDS hosts COMMAND ${on_debian13} ${live}/${file}_test.py ${ARGN})
+    set_tests_properties(live_debian13_${file} PROPERTIES FIXTURES_REQUIRED debian13)
+endfunction()
+# The group hosts, without what installs a program that was built for Debian 12.
+foreach(file reboot shutdown package manual_operations bootstrap_hosts sudo newcomer life ordinary manual_monitoring
+    manual_scripting)
+    pgcm_debian13_test(debian13 ${file})
+endforeach()
+pgcm_debian13_test(debian13 manual_setup NewCluster Adoption)
+set_tests_properties(live_debian13_reboot PROPERTIES RUN_SERIAL TRUE)
+pgcm_debian13_test(debian13_tools planned_hosts Routine)
+pgcm_debian13_test(debian13_tools manual_planned)
+pgcm_debian13_test(debian13_tools etcd_hosts)
+pgcm_debian13_test(debian13_tools from_patroni ThreeNodes)
 
 pgcm_live_files(live sync sync_modes slots doctor dry_run commands container screen service bad_input nasty_names pause
     switchover history adopt restart role hostile_schema http haproxy browser)

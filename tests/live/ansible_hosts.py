@@ -3,9 +3,7 @@ import os
 import re
 import shutil
 import subprocess
-import tempfile
 import time
-from pathlib import Path
 
 from debian import NETWORK, DebianCluster
 from host_image import SOURCE, extra_package, package
@@ -30,18 +28,6 @@ useradd --create-home --password '*' dba
 echo 'dba ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/dba
 install -D -m 644 /srv/key.pub ~dba/.ssh/authorized_keys
 """
-
-
-def repacked(version):
-    """The built package with another version."""
-    with tempfile.TemporaryDirectory(prefix="pgcm-repack-") as folder:
-        file, tree = Path(folder) / "pgcm.deb", Path(folder) / "tree"
-        file.write_bytes(package())
-        run("dpkg-deb", "--raw-extract", file, tree).expect(0)
-        control = tree / "DEBIAN/control"
-        control.write_text(re.sub(r"(?m)^Version: .*", f"Version: {version}", control.read_text()))
-        run("dpkg-deb", "--build", "-Znone", tree, file).expect(0)
-        return file.read_bytes()
 
 
 class Play(Output):

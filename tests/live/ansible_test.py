@@ -6,7 +6,7 @@ import re
 import runpy
 import unittest
 
-from ansible_hosts import AnsibleHosts, repacked
+from ansible_hosts import AnsibleHosts
 from debian import MAIN
 from host_image import SOURCE, package
 from manual import blocks
@@ -226,7 +226,7 @@ class Role(Hosts):
 
         # Another file with the installed version is an update too, and so needs a healthy cluster.
         version = self.sh(new, "dpkg-query --show --showformat='${Version}' pgcm").out
-        (self.cluster.control / "other.deb").write_bytes(repacked(version))
+        (self.cluster.control / "other.deb").write_bytes(package(version))
         update = f"{APPLY} -e pgcm_package_file={self.cluster.control}/other.deb -e pgcm_health_timeout=2"
         self.assertIn("degraded", self.play_without_effect(update, FAILED, survivors).errors())
 
@@ -238,7 +238,7 @@ class Role(Hosts):
         primary = self.running_cluster()
         first, second = (node for node in self.members if node is not primary)
         postmasters, old_version = [node.postmaster() for node in self.members], self.versions()[0]
-        (self.cluster.control / "pgcm.deb").write_bytes(repacked("99.1"))
+        (self.cluster.control / "pgcm.deb").write_bytes(package("99.1"))
         primary.sql("REVOKE pg_checkpoint FROM pgcm")  # as if the new version needed a new privilege
 
         with Writer(self.cluster) as writer:
@@ -265,7 +265,7 @@ class Role(Hosts):
         if self.running_cluster() is self.p1:
             self.agent(self.p1, "switchover --yes")
         primary, versions = self.primary(), self.versions()
-        self.cluster.publish({"pgcm.deb": package(), "pgcm-new.deb": repacked("99.2")})
+        self.cluster.publish({"pgcm.deb": package(), "pgcm-new.deb": package("99.2")})
         self.cluster.add_to_inventory(self.p4)
         self.cluster.set_variables(f"pgcm_address: {self.p4.address}\npgcm_node_name: p4-new", "host_vars/p4.yml")
         stopped = next(node for node in self.members if node is not primary)

@@ -15,6 +15,7 @@ from local_cluster import LocalCluster
 from newer_servers import bin_dir
 from processes import run
 from restoring import Restoring
+from rotate_test import Rotation
 from scenario import main
 from waiting import until
 
@@ -366,6 +367,27 @@ class SiteProgram(BackedUp):
         self.write("discarded")
         self.restore("--to", target)
         self.assert_notes(["kept"])
+
+
+class RotatedKey(BackedUp, Rotation):
+    size = 2
+
+    def test_a_later_node_reads_the_encrypted_repository(self):
+        """The repository's secrets are stored in the database, sealed with the admin key."""
+        options = self.cluster.dir / "pgbackrest.conf"
+        options.write_text(f"[global]\nrepo1-cipher-type=aes-256-cbc\nrepo1-cipher-pass={SECRET}\n")
+        self.set_up_backups("--options", options)
+        self.rotate()
+        self.assert_complete()
+
+        self.cluster.add_standbys(self.cluster.init(self.primary), 1)
+        third = self.cluster["p3"]
+        until("it has its own settings", lambda: str(third.state) in third.value("SHOW archive_command"))
+        self.cluster.healthy()
+        self.pgcm(third, "switchover", "--yes", "--to", third.name).expect(0)
+        self.cluster.healthy()
+        self.pgcm(third, "backup", "now").expect(0)
+        self.assertEqual(self.backups()["backups"][-1]["timeline"], third.timeline())
 
 
 class MajorUpgrade(BackedUp):

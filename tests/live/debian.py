@@ -15,13 +15,13 @@ import tempfile
 from pathlib import Path
 
 from cluster import LEASE_TIMING, PGCM, SERVER, SOURCE, TIMING, Cluster, Node, living, set_key
-from host_image import BUILD, package
+from host_image import BUILD, RELEASE, package
 from processes import Output, arguments_of, run, signal_all
 from systemd_host import Host, inner_pid
 
 VERSION = (subprocess.run([f"{SERVER}/postgres", "--version"], check=True, text=True, capture_output=True).stdout.split()[2].split(".")[0]
-           if SERVER else "15")
-OTHER_SERVER = SERVER and not SERVER.startswith("/usr/lib/postgresql/15/")  # than that of the image
+           if SERVER else RELEASE.postgres)
+OTHER_SERVER = SERVER and not SERVER.startswith(f"/usr/lib/postgresql/{RELEASE.postgres}/")  # than that of the image
 MAIN = f"{VERSION}/main"
 NETWORK = "10.77.0"
 ROLES = (SOURCE / "examples/least-privilege.sql").read_text()

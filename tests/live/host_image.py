@@ -1,9 +1,14 @@
-"""The Debian 12 root file system that all test hosts share, and the package of pgcm that they install. Needs root."""
+"""The Debian root file system that all test hosts share, and the package of pgcm that they install. Needs root.
+
+The hosts run Debian 12. With PGCM_TEST_DEBIAN=13 they run Debian 13, and the package of `packaging/build deb13`.
+"""
 import fcntl
 import functools
 import hashlib
 import os
+import re
 import tempfile
+from dataclasses import dataclass
 from pathlib import Path
 
 from processes import run
@@ -11,20 +16,34 @@ from servers import this_debian
 
 SOURCE = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("PGCM_BUILD", SOURCE / "build/release"))
-CACHE = SOURCE / "build/hosts"
+
+
+@dataclass(frozen=True)
+class Release:
+    codename: str
+    postgres: str
+    yaml_cpp: str
+    cache: Path
+
+
+DEBIAN_12 = Release("bookworm", "15", "0.7", SOURCE / "build/hosts")
+DEBIAN_13 = Release("trixie", "17", "0.8", SOURCE / "build/debian13/hosts")
+RELEASE = {"12": DEBIAN_12, "13": DEBIAN_13}[os.environ.get("PGCM_TEST_DEBIAN", "12")]
+CACHE = RELEASE.cache
 
 # Whatever these commands mount or start ends with them.
 ISOLATED = ("unshare", "--mount", "--pid", "--fork", "--kill-child")
 
-INSTALL = r"""
+SERVER_PACKAGE = f"postgresql-{RELEASE.postgres}"
+INSTALL = rf"""
 printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
 chmod +x /usr/sbin/policy-rc.d
 apt-get update
 apt-get install -y --no-install-recommends -o DPkg::Options::=--force-unsafe-io \
-    systemd-sysv dbus libpam-systemd sudo ifupdown iproute2 procps postgresql-15 curl cmake pgbackrest barman rsync \
-    pgbouncer haproxy patroni python3-etcd etcd-server etcd-client libyaml-cpp0.7 cron jq
+    systemd-sysv dbus libpam-systemd sudo ifupdown iproute2 procps {SERVER_PACKAGE} curl cmake pgbackrest barman rsync \
+    pgbouncer haproxy patroni python3-etcd etcd-server etcd-client libyaml-cpp{RELEASE.yaml_cpp} cron jq
 systemctl disable pgbouncer haproxy patroni etcd
-pg_dropcluster 15 main
+pg_dropcluster {RELEASE.postgres} main
 apt-get clean
 rm -rf /usr/sbin/policy-rc.d /var/lib/dbus/machine-id /var/lib/apt/lists/*
 systemctl mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
@@ -53,7 +72,7 @@ def _create(root):
         environment["http_proxy"] = proxy
     _, mirror = this_debian()
     run("rm", "-rf", "--one-file-system", root).expect(0)
-    run(*ISOLATED, "--mount-proc", "debootstrap", "--variant=minbase", "bookworm", root, mirror,
+    run(*ISOLATED, "--mount-proc", "debootstrap", "--variant=minbase", RELEASE.codename, root, mirror,
         seconds=600, environment=environment).expect(0)
     run("cp", "/etc/hosts", root / "etc/hosts").expect(0)  # it may name the mirror
     run(*ISOLATED, f"--mount-proc={root}/proc", "chroot", root, "sh", "-ec", INSTALL,
@@ -80,14 +99,26 @@ def extra_package(name):
 
 @functools.cache
 def package(version=None):
-    """The contents of a .deb file of the current build."""
-    versions = []
-    if version:  # cpack silently ignores -D when it is joined to its argument
-        versions = ["-D", f"CPACK_PACKAGE_VERSION={version}", "-D", f"CPACK_DEBIAN_PACKAGE_VERSION={version}"]
+    """The contents of a .deb file of the current build, with another version number if one is given."""
     with tempfile.TemporaryDirectory(prefix="pgcm-package-") as folder:
-        run("cpack", "--config", BUILD / "CPackConfig.cmake", "-B", folder, *versions, seconds=180).expect(0)
-        file, = Path(folder).glob(f"pgcm_{version or '*'}_*.deb")
+        if version:
+            return _with_version(package(), version, Path(folder))
+        if RELEASE is DEBIAN_13:
+            folder = SOURCE / "build/packages/debian13"
+        else:
+            run("cpack", "--config", BUILD / "CPackConfig.cmake", "-B", folder, seconds=180).expect(0)
+        file, = Path(folder).glob("pgcm_*.deb")
         return file.read_bytes()
+
+
+def _with_version(contents, version, folder):
+    file, tree = folder / "pgcm.deb", folder / "tree"
+    file.write_bytes(contents)
+    run("dpkg-deb", "--raw-extract", file, tree).expect(0)
+    control = tree / "DEBIAN/control"
+    control.write_text(re.sub(r"(?m)^Version: .*", f"Version: {version}", control.read_text()))
+    run("dpkg-deb", "--build", "-Znone", tree, file).expect(0)
+    return file.read_bytes()
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Reads the code blocks of the manual and runs them on test hosts. Only the example network is replaced."""
+"""Runs the code blocks of the manual on test hosts. Only the example network and version are replaced."""
 import json
 import re
 import shlex
@@ -6,7 +6,7 @@ import textwrap
 import tomllib
 
 from cluster import SOURCE, set_key
-from debian import NETWORK
+from debian import NETWORK, VERSION
 from scenario import Scenario
 from waiting import until
 
@@ -15,6 +15,7 @@ COMMAND = re.compile(r"^.*<<'SQL'\n(?:.*\n)*?SQL$|^(?:.*\\\n)*.+$", re.M)
 
 def fenced(page, title, language):
     text = (SOURCE / page).read_text(encoding="utf-8").replace("10.0.0.", f"{NETWORK}.")
+    text = re.sub(r"\b15(?=[ /-]main\b)", VERSION, text)
     section = re.search(rf"^## {re.escape(title)}\n(.*?)(?=^## |\Z)", text, re.S | re.M).group(1)
     return [textwrap.dedent(block) for block in re.findall(rf"^ *```{language}\n(.*?)^ *```$", section, re.S | re.M)]
 

@@ -6,6 +6,7 @@ The cases share a cluster. Each but the last leaves it healthy, with p1 as the p
 import re
 
 from cluster import SOURCE
+from debian import VERSION
 from host_image import package
 from manual import Procedures, blocks
 from scenario import main
@@ -170,7 +171,7 @@ class Operations(Procedures):
 
     def boot_as_new_host(self, node):
         node.machine.boot()
-        self.enter(node, ["pg_dropcluster 15 main", "dpkg --purge pgcm", "rm ~postgres/.pgpass"])
+        self.enter(node, [f"pg_dropcluster {VERSION} main", "dpkg --purge pgcm", "rm ~postgres/.pgpass"])
 
     def recover_lost_quorum(self):
         ((preview, recover),) = blocks(TROUBLESHOOTING, "Lost quorum")
@@ -192,7 +193,7 @@ class Operations(Procedures):
 
     def create_witness(self, host, prepare):
         self.boot_as_new_host(host)
-        self.enter(host, ["pg_createcluster 15 main -o 'listen_addresses=*'"])
+        self.enter(host, [f"pg_createcluster {VERSION} main -o 'listen_addresses=*'"])
         self.cluster.start_server(host)
         for node in (self.p1, self.p2):
             self.enter(node, [f"echo {host.address} tools >>/etc/hosts"])

@@ -5,6 +5,7 @@ import time
 import crash_test
 import switchover_test
 from cluster import CALM_LEASE
+from debian import MAIN
 from scenario import Scenario, main
 from waiting import until
 from writer import Writer
@@ -65,7 +66,7 @@ class Names(Scenario):
         alerts, code = self.alerts(primary)
         self.assertEqual(code, 3)
         self.assertIn("too few synchronous standbys, 0 of 1", alerts["sync_degraded"])
-        self.assertIn("15/main", alerts["sync_degraded"])
+        self.assertIn(MAIN, alerts["sync_degraded"])
 
     def test_strict_waits_and_tells(self):
         self.begin()

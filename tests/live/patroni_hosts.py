@@ -4,7 +4,7 @@ import json
 import re
 import subprocess
 
-from debian import NETWORK, DebianCluster
+from debian import NETWORK, VERSION, DebianCluster
 from host_image import SOURCE
 from pgbench import APP, Pgbench, create_application
 from processes import run
@@ -13,7 +13,7 @@ from systemd_host import Host
 from waiting import until
 
 BALANCER = f"{NETWORK}.50"
-UNIT, PATRONI_YML = "patroni@15-main", "/etc/patroni/15-main.yml"
+UNIT, PATRONI_YML = f"patroni@{VERSION}-main", f"/etc/patroni/{VERSION}-main.yml"
 REPLICATION_PASSWORD = "rep-pass"  # that of Debian's template
 
 ETCD = """ETCD_NAME={name}
@@ -67,7 +67,7 @@ class PatroniHosts(DebianCluster):
 
     def _start_patroni(self, node, tags):
         node.machine.put("/etc/patroni/dcs.yml", f"etcd3:\n  hosts: {','.join(self.etcd)}\n")
-        node.shell(f"pg_createconfig_patroni --hostip={node.address} --network={NETWORK}.0/24 15 main").expect(0)
+        node.shell(f"pg_createconfig_patroni --hostip={node.address} --network={NETWORK}.0/24 {VERSION} main").expect(0)
         # As the template's comment says, to admit clients and pg_rewind.
         node.shell(rf"sed -i 's/^#\(      - host    all  \)/\1/' {PATRONI_YML}").expect(0)
         node.shell(f"cat >>{PATRONI_YML}", stdin=f"tags: {json.dumps(tags)}\n").expect(0)

@@ -1,4 +1,4 @@
-"""A Debian 12 host for tests: a container with systemd as pid 1, its own disk and a link to a bridge. Needs root.
+"""A Debian host for tests: a container with systemd as pid 1, its own disk and a link to a bridge. Needs root.
 
 Every boot has a new network stack and a new uptime. Unlike real hosts, all share one kernel and one wall clock, and
 writes without fsync survive a power loss.
