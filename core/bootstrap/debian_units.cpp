@@ -74,6 +74,13 @@ Result<void> reload_systemd() {
     return run_program(program({"systemctl", "daemon-reload"}));
 }
 
+// Only postgresql.service obeys start.conf, and guides for other failover tools disable it.
+Result<void> start_at_boot(const HostServer& server) {
+    auto written = write_file(server.config_dir() + "/start.conf", "auto\n");
+    if (!written || run_program(program({"systemctl", "is-enabled", "--quiet", "postgresql"}))) return written;
+    return run_program(program({"systemctl", "enable", server_unit(server)}));
+}
+
 // The file belongs to the server's user, who must not make root move another process.
 Result<std::string> postmaster_of(const HostServer& server) {
     const auto text = read_file(server.data_dir + "/postmaster.pid");
@@ -91,6 +98,8 @@ Result<void> adapt_debian_units(const HostServer& server, const std::string& ins
 
     auto done = write_file(server.config_dir() + "/start.conf",
                            "# pgcm's agent starts this server after it has checked the other nodes.\nmanual\n");
+    // If it is enabled, it starts a former primary at boot whatever start.conf says.
+    if (done) done = run_program(program({"systemctl", "disable", "--no-reload", server_unit(server)}));
     if (done)
         done = write_drop_in(drop_in_path("postgresql", reload_drop_in_name(instance)),
                              fmt::format(reload_drop_in, server.name));
@@ -114,7 +123,7 @@ Result<void> give_to_debian_unit(const HostServer& server) {
     // The unit and pg_lsclusters read it, and systemd may have deleted it.
     const auto pid_file = fmt::format("/run/postgresql/{}-{}.pid", server.version, server.name);
 
-    auto done = write_file(server.config_dir() + "/start.conf", "auto\n");
+    auto done = start_at_boot(server);
     if (done) done = write_file(pid_file, *postmaster + "\n", std::nullopt, 0644);
     if (done) done = write_drop_in(adoption, fmt::format(adoption_drop_in, *postmaster)).and_then(reload_systemd);
     if (done) done = run_program(program({"systemctl", "start", unit}));

@@ -54,6 +54,9 @@ class HandBack {
         if (goes_to_unit())
             step("boot", "let systemd run the server, and start it at boot",
                  [&] { return give_to_debian_unit(server_); });
+        else if (!under_patroni_)
+            step("boot", "leave the server without a service: enable one of your own, or it stays down after a boot",
+                 [] { return Result<void>{}; });
         if (!outcome_) return fail(outcome_.error());
         return report_;
     }

@@ -4,6 +4,7 @@ import re
 import unittest
 
 from cluster import SOURCE
+from debian import VERSION
 from host_image import package
 from manual import Procedures, blocks, fenced
 from processes import run
@@ -12,6 +13,7 @@ from waiting import until
 from writer import Writer
 
 INSTALL, START = "docs/install.md", "docs/getting-started.md"
+SERVER_UNIT = f"postgresql@{VERSION}-main"
 
 
 class Build(unittest.TestCase):
@@ -72,10 +74,10 @@ class Setup(Procedures):
             until("systemd restarts the server", lambda: node.postmaster() not in (None, postmaster))
             until("all stream again", self.cluster.is_well)
 
-        standby = next(node for node in self.cluster if node is not primary)
-        standby.machine.begin_reboot()
-        standby.machine.boot()
-        until("the standby starts at boot and streams", lambda: standby.role() == "standby" and self.cluster.is_well())
+        for standby in (node for node in self.cluster if node is not primary):
+            standby.machine.begin_reboot()
+            standby.machine.boot()
+            until("it starts at boot and streams", lambda: standby.role() == "standby" and self.cluster.is_well())
 
 
 class NewCluster(Setup):
@@ -87,11 +89,14 @@ class NewCluster(Setup):
         (join,), check = blocks(START, "Add the standbys")
         self.assertEqual(blocks("README.md", "Start a cluster"), [[init[-1], join]])
 
+        for node in standbys:  # as guides for other tools have it
+            node.shell(f"systemctl disable postgresql && systemctl enable {SERVER_UNIT}").expect(0)
         line = self.join_line(self.at_terminal(p1, init))
         self.assertEqual(join.replace("CODE", line.split()[1]), line)
         p1.shell("sudo -u postgres createuser --superuser root").expect(0)  # for the test's own sessions
         for node in standbys:
             self.enter(node, [line])
+            self.assertEqual(node.shell(f"systemctl is-enabled {SERVER_UNIT}").out, "disabled\n")
         self.enter(standbys[-1], check)
 
     def assert_readme_shows_the_status(self):
