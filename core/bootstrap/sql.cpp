@@ -96,7 +96,8 @@ Result<void> find_superuser(HostServer& server, const Conninfo& fallback) {
     if (!fallback.pairs().empty() && query(server, superuser_conninfo(server, "postgres"), "")) return {};
 
     auto error = to_error(as_owner.error(), "could not log in to server " + server.called() + " as a superuser");
-    error.hint = "allow peer authentication for " + server.owner + " in pg_hba.conf, or set PGUSER and PGPASSWORD";
+    error.hint = "pg_hba.conf needs an early entry 'local all " + server.owner + " peer'; if your superuser has " +
+                 "another name: CREATE ROLE " + server.owner + " SUPERUSER LOGIN, or set PGUSER and PGPASSWORD";
     return fail(std::move(error));
 }
 

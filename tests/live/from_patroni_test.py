@@ -80,6 +80,7 @@ class FromPatroni(Procedures):
         exchange, wait = blocks(PAGE, "Hand over")
         for node in self.primary_first():
             self.exchange(node, exchange)
+            self.assertEqual(node.shell(f"find /etc/systemd -path '*.wants/{UNIT}.service'").out, "")
         self.enter(self.cluster.primary(), wait)
 
     def return_to_patroni(self):
@@ -306,6 +307,14 @@ class Site(FromPatroni):
         primary, standby = self.primary_first()
         self.ask(standby, f"replica?tag_dc=dc-{standby.name}")
         standby.shell(f"curl -sfk https://localhost:8008/replica?tag_dc=dc-{primary.name}").expect(22)
+
+    def test_3_the_passwords_are_rotated(self):
+        primary, standby = self.primary_first()
+        self.assertIn("sudo pgcm follow", primary.shell("sudo pgcm rotate --yes").expect(5).err)
+        self.enter(standby, ["sudo pgcm follow"])
+        until("the agent sees the new setting", lambda: primary.shell("sudo pgcm rotate --dry-run").code == 0)
+        self.enter(primary, ["sudo pgcm rotate --yes"])
+        self.assertNotIn(REPLICATION_PASSWORD, standby.machine.read("/var/lib/postgresql/.pgpass"))
 
     def test_4_failover_without_the_first_endpoint(self):
         self.assertEqual(self.fail_over(), set())

@@ -276,11 +276,11 @@ bool SecretKeeper::takes_password_from_file(const postgres::Conninfo& conninfo, 
 }
 
 Result<void> SecretKeeper::check_conninfos() const {
-    const auto refuse = [&](const std::string& setting, std::string_view role) {
+    const auto refuse = [&](const std::string& setting, std::string_view role, std::string_view how = "") {
         return fail(ErrorCode::refused,
                     fmt::format("{} does not log in as {} with the password of {}", setting, role,
                                 node::SecretFiles{config_}.passfile()),
-                    fmt::format("give it user={}, and neither a password nor another passfile", role));
+                    fmt::format("give it user={}, and neither a password nor another passfile{}", role, how));
     };
     for (const auto& node : config_.nodes)
         if (!takes_password_from_file(config_.reach(node), "pgcm"))
@@ -297,7 +297,7 @@ Result<void> SecretKeeper::check_conninfos() const {
     auto upstream = parsed(view.local_node()->primary_conninfo.value_or(""));
     if (view.local_node()->role == Role::primary) upstream.merge(parsed(config_.server.replication_conninfo));
     if (upstream.get("user") == "replicator" && !takes_password_from_file(upstream, "replicator"))
-        return refuse("primary_conninfo", "replicator");
+        return refuse("primary_conninfo", "replicator", "; after a takeover from Patroni, run there: sudo pgcm follow");
     return {};
 }
 
