@@ -91,7 +91,7 @@ class OneHost(OnHosts):
         self.init()
         self.node.shell(f"systemctl stop pgcm-watch postgresql@{VERSION}-main && "
                         f"sudo -u postgres pg_ctlcluster {MAIN} start && systemctl start pgcm-watch").expect(0)
-        self.assert_server_runs_in(self.node, r"/run-\w+\.scope$")
+        self.assert_server_runs_in(self.node, r"/run-[\w-]+\.scope$")
         self.reboot_during_commit()
 
 
