@@ -7,6 +7,7 @@
 #include "node/child_call.hpp"
 #include "os/files.hpp"
 #include "os/process.hpp"
+#include "postgres/socket_directory.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::node {
@@ -25,7 +26,7 @@ Result<std::string> superuser_address(const std::string& data_dir) {
     const auto lines = postgres::split(text->value_or(""), '\n');
     if (lines.size() < 5 || lines[4].empty())
         return fail("the local server is not running, or has no Unix-domain socket");
-    return pack({lines[4], lines[3], owner_name(data_dir)});
+    return pack({postgres::absolute_socket_directory(lines[4], data_dir), lines[3], owner_name(data_dir)});
 }
 
 }  // namespace
