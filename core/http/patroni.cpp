@@ -133,8 +133,8 @@ bool has_wanted_tags(std::string_view target, const LocalStatus& local_status) {
     const auto tags = seen.view.local ? tags_of(seen, *seen.view.local) : Tags{};
     const auto differs = [&](const std::string& name) {
         if (!name.starts_with(prefix)) return false;
-        const auto tag = tags.find(name.substr(prefix.size()));
-        return tag == tags.end() || parameter(target, name) != tag->second;
+        const auto key = name.substr(prefix.size());
+        return !tags.contains(key) || parameter(target, name) != tags.at(key);
     };
     return !first(target, differs);
 }

@@ -65,6 +65,7 @@ TEST_F(StuckServer, AStandbyThatAStartDoesNotCureRejoins) {
     state.local_started_at = b().asked_at - 1ms;
     EXPECT_EQ(decide().actions, (std::vector{Action{ActionKind::rejoin, called("a"), ""}}));
     EXPECT_TRUE(says_rule(Rule::logins_fail));
+    EXPECT_FALSE(says_rule(Rule::local_process_runs)) << "that is a reason to leave the server alone";
 
     const auto rejoins_after = [&](const auto& change) {
         const auto before = std::tuple{view, state, policy};

@@ -221,10 +221,11 @@ TEST(Patroni, tells_of_the_node_in_its_words) {
 
 TEST(Patroni, tells_of_a_pause_only_while_there_is_one) {
     TurnSnapshot seen = sample();
+    seen.policy = std::make_shared<const Policy>();
     const Published goes_on = published(seen);
     seen.paused = true;
     const Published paused = published(seen);
-    for (auto* const document : {&patroni_json, &cluster_json}) {
+    for (auto* const document : {&patroni_json, &cluster_json, &config_json}) {
         EXPECT_FALSE(json::parse((*document)(LocalStatus(&goes_on, soon))).contains("pause"));
         EXPECT_EQ(json::parse((*document)(LocalStatus(&paused, soon)))["pause"], true);
         EXPECT_FALSE(json::parse((*document)(LocalStatus(&paused, BootTime(103s)))).contains("pause"));
@@ -253,6 +254,64 @@ TEST(Patroni, tells_the_address_of_the_local_node_and_the_settings) {
     EXPECT_EQ(config_json(LocalStatus(&snapshot, BootTime(103s))), "{}\n");
 }
 
+json document_of(std::string (*document)(const LocalStatus&), const TurnSnapshot& seen) {
+    const Published snapshot(seen);
+    return json::parse(document(LocalStatus(&snapshot, soon)));
+}
+
+Policy policy_of(const TurnSnapshot& seen) {
+    Policy policy;
+    for (const auto& node : seen.view.nodes) policy.nodes.push_back({node.node, 100, false, {}});
+    return policy;
+}
+
+TEST(Patroni, other_nodes_and_one_without_an_address_are_where_they_were_probed) {
+    TurnSnapshot seen = sample();
+    Policy policy = policy_of(seen);
+    policy.nodes[1].addresses = {{"other-network", 5432}};
+    seen.policy = std::make_shared<const Policy>(policy);
+
+    const json members = document_of(cluster_json, seen)["members"];
+    EXPECT_EQ(members[0]["host"], "p1");
+    EXPECT_EQ(members[1]["host"], "p2");
+}
+
+TEST(Patroni, tags_and_a_pending_restart_appear_only_on_their_node) {
+    TurnSnapshot seen = sample();
+    seen.view.nodes[0].restart_pending = true;
+    seen.tags[seen.view.nodes[0].node] = {{"dc", "a"}};
+    const json members = document_of(cluster_json, seen)["members"];
+
+    for (json node : {members[0], document_of(patroni_json, seen)}) {
+        EXPECT_EQ(node["pending_restart"], true);
+        EXPECT_EQ(node["tags"], json({{"dc", "a"}}));
+    }
+    seen.view.local = seen.view.nodes[1].node;
+    for (const json& node : {members[1], document_of(patroni_json, seen)}) {
+        EXPECT_FALSE(node.contains("pending_restart"));
+        EXPECT_FALSE(node.contains("tags"));
+    }
+}
+
+TEST(Patroni, the_settings_follow_the_durability) {
+    const auto settings_after = [](const auto& change) {
+        TurnSnapshot seen = sample();
+        Policy policy = policy_of(seen);
+        change(policy);
+        seen.policy = std::make_shared<const Policy>(policy);
+        return document_of(config_json, seen);
+    };
+    for (const json& settings : {settings_after([](Policy& policy) { policy.sync_mode = SyncMode::off; }),
+                                 settings_after([](Policy& policy) { policy.nodes[1].synchronous = false; })}) {
+        EXPECT_EQ(settings.at("synchronous_mode"), false);
+        EXPECT_EQ(settings.at("synchronous_mode_strict"), false);
+        EXPECT_FALSE(settings.contains("synchronous_node_count"));
+    }
+    const json adaptive = settings_after([](Policy& policy) { policy.sync_strict = policy.sync_adaptive = true; });
+    EXPECT_EQ(adaptive.at("synchronous_mode"), true);
+    EXPECT_EQ(adaptive.at("synchronous_mode_strict"), false);
+}
+
 TEST(Patroni, tells_of_the_cluster) {
     const Published snapshot = published();
     const json cluster = json::parse(cluster_json(LocalStatus(&snapshot, soon)));
@@ -260,6 +319,7 @@ TEST(Patroni, tells_of_the_cluster) {
     ASSERT_EQ(cluster["members"].size(), 2U);
     EXPECT_EQ(cluster["members"][0]["role"], "leader");
     EXPECT_EQ(cluster["members"][0]["state"], "running");
+    EXPECT_FALSE(cluster["members"][0].contains("lag"));
     EXPECT_EQ(cluster["members"][1]["role"], "replica");
     EXPECT_EQ(cluster["members"][1]["state"], "streaming");
     EXPECT_EQ(cluster["members"][1]["lag"], 256);
