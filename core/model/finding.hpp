@@ -84,6 +84,7 @@ enum class FindingCode {
     // the next start
     start_would_fail,
     certificate_expires,
+    server_unit_enabled,
 };
 
 // What was found on a server, as facts; preflight/check_messages makes a Finding of it.

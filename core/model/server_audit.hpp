@@ -87,6 +87,7 @@ struct HostAudit {
     std::string works_in{};                     // the local server's own data directory, where it is another one
     std::string start_error{};                  // why the local server would not start again
     std::map<std::string, milliseconds> certificates{};  // for how long each is valid, by its file
+    std::string enabled_server_unit{};  // a systemd unit that would start the server at boot, beside the agent
     bool operator==(const HostAudit&) const = default;
 };
 

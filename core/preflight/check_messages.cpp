@@ -220,6 +220,9 @@ constexpr auto messages = std::to_array<Message>({
     {certificate_expires, "the certificate {file|of this host}[ expires in {left_ms}][ expired {ago_ms} ago]",
      "whoever verifies an expired certificate refuses the connection",
      "replace it, then run SELECT pg_reload_conf(), and: sudo systemctl reload pgcm-watch"},
+    {server_unit_enabled, "the systemd unit {unit|of the server} is enabled beside the agent",
+     "at boot it starts a former primary before the agent has checked the other nodes",
+     "run: sudo systemctl disable {unit:s}"},
 });
 
 template <std::size_t n>

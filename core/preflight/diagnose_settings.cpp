@@ -99,6 +99,8 @@ void check_next_start(PreflightContext& context, const HostAudit& host) {
     constexpr std::chrono::days renewal_period{14};
     if (!host.start_error.empty())
         context.raise(start_would_fail, critical, context.view.local, {{"message", host.start_error}});
+    if (context.policy.managed && !host.enabled_server_unit.empty())
+        context.raise(server_unit_enabled, warning, context.view.local, {{"unit", host.enabled_server_unit}});
 
     for (const auto& [file, left] : host.certificates) {
         if (left >= renewal_period) continue;

@@ -2,11 +2,13 @@
 
 #include <openssl/pem.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
 
 #include "os/files.hpp"
 #include "os/process.hpp"
+#include "os/watch_unit.hpp"
 #include "server/data_directory/test_start.hpp"
 
 namespace pgcm::preflight {
@@ -53,6 +55,18 @@ std::optional<std::int64_t> seconds_of_validity(const std::string& path) {
     return least;
 }
 
+// Debian's postgresql@VERSION-NAME ignores start.conf. Until an agent is enabled too, it is what should start the
+// server.
+std::string enabled_server_unit(const ServerSettings& server) {
+    const auto folder = parent_of(server.config_file);
+    if (parent_of(parent_of(folder)) != "/etc/postgresql") return "";
+    const auto unit = "postgresql@" + base_name(parent_of(folder)) + "-" + base_name(folder);
+
+    const auto enabled = names_in("/etc/systemd/system/multi-user.target.wants").value_or(std::vector<std::string>{});
+    const auto is_agent = [](const std::string& name) { return name.starts_with(watch_unit("")); };
+    return std::ranges::any_of(enabled, is_agent) && std::ranges::count(enabled, unit + ".service") > 0 ? unit : "";
+}
+
 }  // namespace
 
 boost::asio::awaitable<void> audit_next_start(const config::Config& config, const ServerAudit* server,
@@ -62,6 +76,7 @@ boost::asio::awaitable<void> audit_next_start(const config::Config& config, cons
     child.run_as = config.server.run_as;
     child.function = [&config, files = certificate_files(config, server)] {
         nlohmann::json found{{"error", server::test_start(config.server, config.state_dir).value_or("")},
+                             {"unit", enabled_server_unit(config.server)},
                              {"certificates", nlohmann::json::object()}};
         for (const auto& file : files)
             if (const auto seconds = seconds_of_validity(file)) found["certificates"][file] = *seconds;
@@ -73,6 +88,7 @@ boost::asio::awaitable<void> audit_next_start(const config::Config& config, cons
     if (!found.is_object()) co_return;
 
     host.start_error = found.at("error");
+    host.enabled_server_unit = found.at("unit");
     for (const auto& [file, seconds] : found.at("certificates").items())
         host.certificates[file] = std::chrono::seconds{seconds.get<std::int64_t>()};
 }

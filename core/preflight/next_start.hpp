@@ -7,8 +7,8 @@
 
 namespace pgcm::preflight {
 
-// Fills start_error and certificates. It works in a child process, as the server's user. What cannot be tested stays
-// empty. `server` may be null.
+// Fills start_error, certificates and enabled_server_unit. It works in a child process, as the server's user. What
+// cannot be tested stays empty. `server` may be null.
 boost::asio::awaitable<void> audit_next_start(const config::Config& config, const ServerAudit* server, HostAudit& host);
 
 }  // namespace pgcm::preflight

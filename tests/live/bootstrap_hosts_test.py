@@ -59,6 +59,14 @@ class Debian(Hosts):
         self.sh(p1, f"systemctl stop {UNIT} && systemctl start pgcm-watch")
         self.assertEqual(self.healthy(p1, "p1", "p2", "p3"), "p2")
 
+    def test_2_the_enabled_unit_of_a_server_is_reported(self):
+        p2 = self.cluster["p2"]
+        hint = f"sudo systemctl disable {UNIT}"
+        self.sh(p2, f"systemctl enable {UNIT}")
+        self.assertIn(hint, self.sh(p2, "sudo pgcm config check").out)
+        self.sh(p2, hint)
+        self.assertNotIn("server_unit_enabled", self.sh(p2, "sudo pgcm config check").out)
+
     def test_3_members_are_admitted_and_no_other_host(self):
         p1, p2, p3, p4 = self.cluster
         line = self.sh(p2, "sudo pgcm init --yes").out

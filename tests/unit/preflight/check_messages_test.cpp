@@ -143,6 +143,7 @@ const CheckResults all{
      Severity::warning,
      a,
      {{"file", "/etc/x.crt"}, {"left_ms", std::int64_t{86400000}}}},
+    {FindingCode::server_unit_enabled, Severity::warning, a, {{"unit", "postgresql@15-main"}}},
 };
 
 std::vector<Finding> told_all() {

@@ -229,6 +229,14 @@ TEST(Diagnose, files_that_the_server_cannot_use) {
               "critical alter_system_off c\ncritical settings_broken b error=/etc/x.conf:7: syntax error errors=2\n");
 }
 
+TEST(Diagnose, an_enabled_unit_matters_where_the_agent_starts_the_server) {
+    Healthy one;
+    one.checkup.host->enabled_server_unit = "postgresql@15-main";
+    EXPECT_EQ(one.found(), "warning server_unit_enabled b unit=postgresql@15-main\n");
+    one.policy.managed = false;
+    EXPECT_EQ(one.found().find("server_unit_enabled"), std::string::npos);
+}
+
 TEST(Diagnose, the_way_through_the_socket) {
     Healthy one;
     one.policy.nodes[1].addresses.push_back({"/run/postgresql", 5432});
