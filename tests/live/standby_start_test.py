@@ -124,8 +124,8 @@ class Clones(Scenario):
             command.result().expect(0)
         self.cluster.replicating()
         self.assertNotEqual(os.stat(self.standby.data).st_ino, directory)
-        until("no slot is left",
-              lambda: self.primary.sql("SELECT slot_name FROM pg_replication_slots") == [("pgcm_p2",)])
+        slots = "SELECT slot_name FROM pg_replication_slots ORDER BY 1"
+        until("the clone's slot is gone", lambda: self.primary.sql(slots) == [("archive_by_pgcm",), ("pgcm_p2",)])
 
     def test_rebuild_keeps_what_the_standby_has_acknowledged(self):
         programs = self.cluster.programs
