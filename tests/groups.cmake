@@ -21,9 +21,9 @@ endfunction()
 
 # The target tests_GROUP builds what the tests of a group run.
 foreach(group default hosts ansible debian13 debian13_tools production liveness membership planned upgrade backup clients
-    fleets live faults versions packages windows analysis random)
+    fleets live faults versions packages windows analysis random mutants)
     add_custom_target(tests_${group})
-    if(NOT group MATCHES "windows|analysis|random")
+    if(NOT group MATCHES "windows|analysis|random|mutants")
         add_dependencies(tests_${group} pgcm)
     endif()
 endforeach()
