@@ -53,6 +53,7 @@ Client::~Client() {
 asio::awaitable<Answer<Response>> Client::read(Request request, BootTime deadline) {
     const auto delay = std::min<nanoseconds>((deadline - clock_.now()) / 4, longest_hedging_delay);
     Read read{std::move(request), deadline, delay, current_};
+    const auto token = login_.token();
     try {
         co_await read_from(0, read);
     } catch (const std::exception&) {
@@ -65,7 +66,7 @@ asio::awaitable<Answer<Response>> Client::read(Request request, BootTime deadlin
         all.message +=
             fmt::format("{}{}: {}", all.message.empty() ? "" : "; ", members_[member]->url(), failure.message);
         if (failure.reach == Reach::rejecting) all.reach = failure.reach;
-        if (failure.reach == Reach::stalled) login_.doubt(clock_.now());
+        if (failure.reach == Reach::stalled) login_.doubt(token, clock_.now());
     }
     co_return tl::unexpected(std::move(all));
 }
@@ -151,6 +152,7 @@ asio::awaitable<Answer<void>> Client::log_in(Connection& member, BootTime deadli
     const Request request{
         "auth/authenticate", {{"name", credentials->user}, {"password", credentials->password}}, true};
     const std::string no_token;
+    login_.wait_until(member, deadline);
     auto response = co_await member.post(request, no_token, deadline);
     if (response) {
         const auto& token = response->body["token"];

@@ -28,9 +28,9 @@ std::optional<Failure> SharedLogin::denial(BootTime now) const {
     return now - denied_at_ < between_denied_logins ? denial_ : std::nullopt;
 }
 
-void SharedLogin::doubt(BootTime now) {
+void SharedLogin::doubt(const std::string& token, BootTime now) {
     const std::lock_guard lock(mutex_);
-    if (token_.empty() || (doubted_at_ && now - *doubted_at_ < between_doubts)) return;
+    if (token_.empty() || token_ != token || (doubted_at_ && now - *doubted_at_ < between_doubts)) return;
     token_.clear();
     doubted_at_ = now;
 }
@@ -39,13 +39,22 @@ bool SharedLogin::begin(const Connection& member, BootTime now) {
     const std::lock_guard lock(mutex_);
     if (in_progress_ == &member) return true;
     if (in_progress_ != nullptr) {
-        if (now - begun_at_ < patience_) return false;
+        const bool is_deserted = awaited_until_ && now - *awaited_until_ >= allowed_absence_;
+        if (!is_deserted && now - begun_at_ < patience_) return false;
+
         patience_ = std::min(patience_ * 2, most_patience);
+        allowed_absence_ = std::min(allowed_absence_ * 2, most_patience);
     }
 
     in_progress_ = &member;
     begun_at_ = now;
+    awaited_until_.reset();
     return true;
+}
+
+void SharedLogin::wait_until(const Connection& member, BootTime deadline) {
+    const std::lock_guard lock(mutex_);
+    if (in_progress_ == &member) awaited_until_ = deadline;
 }
 
 void SharedLogin::succeed(const Connection& member, std::string token) {
@@ -54,6 +63,7 @@ void SharedLogin::succeed(const Connection& member, std::string token) {
         token_ = std::move(token);
         denial_.reset();
         patience_ = std::max(patience_ / 2, least_patience);
+        allowed_absence_ = least_absence;
     }
     abandon(member);
 }

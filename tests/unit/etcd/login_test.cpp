@@ -16,10 +16,12 @@ class Login : public testing::Test {
     }
 
     // The connections take turns to ask each second, and etcd answers none. Returns the seconds in which one began.
-    std::vector<int> logins_within(int seconds) {
+    // `wait`: for how long the client of a login waits for the answer; it never calls again.
+    std::vector<int> logins_within(int seconds, milliseconds wait = 1h) {
         std::vector<int> begun;
         for (int second = 0; second <= seconds; ++second, now_ += 1s) {
             if (!login_.begin(members_[next_], now_)) continue;
+            login_.wait_until(members_[next_], now_ + wait);
             begun.push_back(second);
             next_ = (next_ + 1) % members_.size();
         }
@@ -27,6 +29,11 @@ class Login : public testing::Test {
     }
 
     void succeed() { login_.succeed(members_[(next_ + members_.size() - 1) % members_.size()], "token"); }
+
+    std::string token_after_doubting(const std::string& token) {
+        login_.doubt(token, now_);
+        return login_.token();
+    }
 
   private:
     postgres::Resolver resolver_;
@@ -53,6 +60,27 @@ TEST_F(Login, a_slow_etcd_is_remembered) {
     logins_within(14);
     succeed();
     EXPECT_EQ(logins_within(8), (std::vector{0, 8}));
+}
+
+TEST_F(Login, a_login_that_nobody_awaits_is_overtaken_at_once_however_slow_etcd_was) {
+    for (int round = 0; round < 2; ++round) {
+        logins_within(14);
+        succeed();
+        EXPECT_EQ(logins_within(1, 500ms), (std::vector{0, 1}));
+        succeed();
+    }
+}
+
+TEST_F(Login, clients_that_call_rarely_do_not_flood_etcd_with_logins) {
+    EXPECT_EQ(logins_within(40, 500ms), (std::vector{0, 1, 3, 6, 11, 20, 36}));
+}
+
+// A read that spends its time on a login says nothing about the token that the login has brought.
+TEST_F(Login, only_the_token_that_a_read_began_with_is_doubted) {
+    logins_within(0);
+    succeed();
+    EXPECT_EQ(token_after_doubting("rejected"), "token");
+    EXPECT_EQ(token_after_doubting("token"), "");
 }
 
 }  // namespace
