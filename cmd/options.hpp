@@ -2,6 +2,7 @@
 // What every command takes, and how a command is made known to main.
 #include <CLI/CLI.hpp>
 
+#include "commands/commands.hpp"
 #include "operation/command_lock.hpp"
 #include "os/clock.hpp"
 #include "output/table.hpp"
