@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The guarantee and the alerts follow the evidence, on every node, and name the cause."""
+import contextlib
 import datetime
 import os
 import re
@@ -7,6 +8,8 @@ import signal
 import time
 import tomllib
 from pathlib import Path
+
+import psycopg2
 
 from cluster import PGCM, SOURCE, set_key
 from default_cluster import DefaultCluster
@@ -201,7 +204,8 @@ class Evidence(DefaultCluster):
         self.primary.sql(f"CREATE TABLESPACE fast LOCATION '{tablespace}'")
         tablespace.rename(tablespace.with_name("moved"))
         for node in self.standbys:
-            node.sql("SELECT pg_wal_replay_resume()")
+            with contextlib.suppress(psycopg2.OperationalError):  # the server may exit before it answers
+                node.sql("SELECT pg_wal_replay_resume()")
 
         def alerts(node):
             return self.cluster.status(node)["alerts"]
