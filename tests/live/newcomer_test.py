@@ -14,6 +14,13 @@ class Hosts(Scenario):
     def sh(self, node, text, code=0, **how):
         return node.shell(text, **how).expect(code)
 
+    def search_finds_nothing(self, node, place, secret):
+        """False if a file vanished meanwhile, as those of the agent's test start do."""
+        search = node.shell(f"grep -r -f - {place}", stdin=secret)  # the journal records each command line
+        self.assertEqual(search.out, "")
+        self.assertNotEqual(search.code, 0, place)
+        return search.code == 1
+
     def agent(self, node, words, code=0):
         return self.sh(node, f"sudo -u postgres pgcm {words}", code)
 
@@ -74,7 +81,7 @@ class Newcomer(Hosts):
         self.assertEqual({one["node"] for one in found if one["code"] == "hba_clients"}, {"p2", "p3"}, found)
         for secret in re.findall(r":(\w+)$", self.sh(p1, "cat /var/lib/postgresql/.pgpass").out, re.M):
             for place in ("/var/log", "/etc/pgcm", "/var/lib/pgcm"):
-                self.sh(p1, f"grep -r -f - {place}", 1, stdin=secret)  # the journal records each command line
+                until(f"all of {place} is searched", lambda: self.search_finds_nothing(p1, place, secret))
             self.assertNotIn(secret, p1.machine.journal())
 
     def test_2_the_primary_is_lost_and_comes_back(self):
