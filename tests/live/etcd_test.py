@@ -224,7 +224,8 @@ class Operation(EtcdScenario):
             self.etcd.start()
         options = self.etcd.server_options
         set_password(15)
-        self.etcd.ctl("del", "/pgcm/main/vote/etcd").expect(0)
+        # etcd is busy with the agents' logins now.
+        self.etcd.ctl("--dial-timeout=50s", "--command-timeout=50s", "del", "/pgcm/main/vote/etcd").expect(0)
         until(lambda: f"the vote of etcd: {self.cluster.own_votes(self.primary)}",
               lambda: self.etcd.vote().get("node") == self.primary.name
               and self.cluster.own_votes(self.primary)["etcd"])
