@@ -1,8 +1,10 @@
 #include "failover/manual_checks.hpp"
 
+#include "failover/agent_reports.hpp"
 #include "failover/elect.hpp"
 #include "failover/logical_slots.hpp"
 #include "failover/promises.hpp"
+#include "failover/proxy_vote.hpp"
 #include "failover/sync_record.hpp"
 
 namespace pgcm::failover {
@@ -60,6 +62,23 @@ Reasons against_target(const Policy& policy, const Observation& primary, const O
     else if (const auto lag = static_cast<std::int64_t>(bytes_between(*reached, *primary.written)); lag > largest_lag)
         also(Rule::target_lags, {{"lag_bytes", lag}, {"most_bytes", largest_lag}});
     return against;
+}
+
+// The primary gives no promise while it is stopped, so the standbys must suffice.
+std::optional<Reason> lacks_promises(const Observation& primary, const Observation& target, const View& view,
+                                     const State& state, const Policy& policy) {
+    if (policy.sync_adaptive) return lacks_second_promise(target, view, state, policy);
+    // A command on another host has no state, and learns it from the target's agent.
+    if (!state.by_promises && !word_of(target.node, view, policy).value_or(Word{}).promises) return std::nullopt;
+
+    // The target adopts a streaming standby that has no agent.
+    const std::int64_t able = std::ranges::count_if(view.nodes, [&](const Observation& node) {
+        if (!accepts_as(Role::standby, node)) return is_repairing(node, view, policy);
+        return has_agent(node, view, policy) || streams(node, primary, policy);
+    });
+    const auto needed = promises_needed(view, state, policy);
+    if (able >= needed) return std::nullopt;
+    return Reason{Rule::promises_out_of_reach, target.node, {{"within_reach", able}, {"needed", needed}}};
 }
 
 bool is_synchronous(const Observation& primary, const NodeName& standby) {
@@ -174,7 +193,8 @@ Reasons against_switchover(const View& view, const State& state, const Policy& p
     if (to == primary.node) return {{Rule::primary_healthy, to, {}}};
     auto against = against_target(policy, primary, *target);
     if (against.empty())
-        if (auto refusal = lacks_second_promise(*target, view, state, policy)) against.push_back(std::move(*refusal));
+        if (auto refusal = lacks_promises(primary, *target, view, state, policy))
+            against.push_back(std::move(*refusal));
     if (auto pause = paused(view, state)) against.push_back(std::move(*pause));
     if (!policy.managed) against.push_back({Rule::not_managed, primary.node, {}});
     // The primary's own server gives no vote while it is stopped.

@@ -60,6 +60,7 @@ enum class Rule {
     gives_way_to_candidate,
     promises_to_candidate,
     promises_sought,
+    promises_out_of_reach,
     primary_missed_by_few,
     agent_sees_to_it,
     mark_missing,

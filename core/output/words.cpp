@@ -97,6 +97,9 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
      "this standby voted for {node|a candidate}[ in term {term}], and detaches from the old primary"},
     {Rule::promises_to_candidate, "promised[ term {term}] to candidate {node|of the election}"},
     {Rule::promises_sought, "{node|this node} needs more promises[: {given}][ of {needed}]"},
+    {Rule::promises_out_of_reach,
+     "too few standbys could elect {node|the target} while the primary is stopped[: {within_reach} run with their "
+     "agent][, {needed} needed]; start the others"},
     {Rule::primary_missed_by_few, "too few nodes report the primary as unreachable[: {missed_by}][, {needed} needed]"},
     {Rule::agent_sees_to_it, "waiting for the agent of {node|the primary} to restart its server or hand over"},
     {Rule::mark_missing, "{node|the primary} has no promotion marker for its timeline yet"},

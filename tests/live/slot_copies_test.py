@@ -113,7 +113,8 @@ class Members(SlotCluster):
     def test_2_former_primary_keeps_the_wal_of_a_detached_standby(self):
         former, (target, stopped) = self.primary, self.standbys
         self.wait_member_slots()
-        # Its server stays up, because a switchover needs its vote.
+        # A switchover needs the vote of that node's server, and in a strict cluster the promise of its agent.
+        self.cluster.pgcm(former, "config", "set", "sync.strict=false", seconds=120).expect(0)
         self.cluster.end_agents(stopped)
         stopped.sql("ALTER SYSTEM SET primary_conninfo = ''")
         stopped.sql("SELECT pg_reload_conf()")
@@ -121,6 +122,7 @@ class Members(SlotCluster):
         self.switch_over(target)
         self.write_segments(target, former)
         self.catches_up_after_failover(former, stopped)
+        self.cluster.pgcm(former, "config", "unset", "sync.strict", seconds=120).expect(0)
 
     def test_3_slots_of_running_nodes_release_wal(self):
         self.wait_member_slots()

@@ -45,6 +45,27 @@ class ThreeNodes(Cascade):
         self.cluster.healthy()
 
 
+class ThirdNodeWithoutAgent(DefaultCluster):
+    def test_switchover_is_refused_unless_it_streams(self):
+        first, (second, third) = self.primary, self.standbys
+        self.cluster.end_agents(third)
+        with Clients(self.cluster, patience=15, login_timeout=1) as clients:
+            self.cluster.pgcm(first, "switchover", "--to", second.name, "--yes").expect(0)
+            until("both standbys stream", lambda: standbys_of(second) == {first.name, third.name})
+            third.sql("ALTER SYSTEM SET primary_conninfo = ''")
+            third.sql("SELECT pg_reload_conf()")
+            until("the third node is detached", lambda: standbys_of(second) == {first.name})
+
+            postmaster = second.postmaster()
+            refused = self.cluster.pgcm(second, "switchover", "--to", first.name, "--yes").expect(5)
+            self.assertIn("promises_out_of_reach", refused.err)
+            clients.wait_rows(20, second)
+        self.assertEqual(second.postmaster(), postmaster)
+        self.assertEqual(clients.lost(second), [])
+        self.cluster.start_agents(third)
+        self.cluster.healthy()
+
+
 class FiveNodes(Cascade):
     size = 5
 

@@ -2,6 +2,8 @@
 #include <algorithm>
 
 #include "agent.hpp"
+#include "failover/proxy_vote.hpp"
+#include "model/sync_set.hpp"
 #include "observe.hpp"
 #include "world.hpp"
 
@@ -243,7 +245,17 @@ void World::check_fence(int node, const View& seen) const {
     violated(name_of_host(node) + " fences a paused primary that has the lease");
 }
 
-// A switchover is begun once, in time, with the lease in hand and others to vote for its target.
+// The stopped primary promises nothing, and neither does a node whose host was off when the primary last asked it.
+bool World::lacks_promises(int primary, const View& seen) const {
+    const auto is_off = [&](const Observation& node) {
+        return node.reach != Reach::accepting && !host(node.node.str()[0] - 'a').on &&
+               !failover::is_repairing(node, seen, agents[static_cast<std::size_t>(primary)]->failover().policy());
+    };
+    const auto names = read_sync_names(seen.local_node()->synchronous_standby_names.value_or(""));
+    return names && 1 + std::ranges::count_if(seen.nodes, is_off) > names->count;
+}
+
+// A switchover is begun once, in time, with the lease in hand and others to elect its target.
 void World::check_switchover(int node, const Action& action, const View& seen) {
     const auto* asked = order_at(server(node), FaultKind::switchover);
     if (asked == nullptr || !asked->switchover || asked->switchover->id != action.value) return;
@@ -260,6 +272,8 @@ void World::check_switchover(int node, const Action& action, const View& seen) {
     const bool in_hand = lease.valid_until && seen.at < *lease.valid_until - setting.fence_margin;
     if (needs_lease && !in_hand) say("without the lease");
     if (needs_lease && others < majority(node)) say("that nobody could vote for");
+    if (agent.failover().state().by_promises && !setting.adaptive && lacks_promises(node, seen))
+        say("whose target cannot get enough promises");
     const auto before = switchovers_.find(action.value);
     if (before != switchovers_.end() && before->second == agent.started_at()) say("a second time");
     switchovers_[action.value] = agent.started_at();

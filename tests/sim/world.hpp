@@ -233,6 +233,7 @@ class World {
     bool has_all_of(int node, const Word& word) const;
     void check_told(int node) const;
     void check_fence(int node, const View& seen) const;
+    bool lacks_promises(int primary, const View& seen) const;
     void check_switchover(int node, const Action& action, const View& seen);
     bool all_is_well(int primary) const;
     void expect_switchover(const SwitchoverRequest& request);

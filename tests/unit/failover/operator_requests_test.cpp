@@ -81,6 +81,56 @@ TEST(RequestedSwitchover, needs_a_target_known_to_lag_by_at_most_one_segment) {
     EXPECT_EQ(cluster.objections(), Rules{Rule::position_unknown});
 }
 
+// A strict cluster with a lease, in which c needs the promise of a.
+struct RequestedByPromises : Requested {
+    RequestedByPromises() {
+        be_strict();
+        policy.quorum = Quorum::majority;
+        state.last_sync_names = R"(ANY 1 ("a", "c"))";
+        state.by_promises = true;
+    }
+    void end_agent_of_a() {
+        for (auto& node : view.nodes) std::erase(*node.sessions, agent_session(called("a")));
+    }
+    void end_stream_of_a() { b().replicas->erase(b().replicas->begin()); }
+};
+
+TEST(RequestedSwitchover, needs_the_promise_of_a_standby_that_streams_or_has_an_agent) {
+    RequestedByPromises streaming;
+    streaming.end_agent_of_a();
+    EXPECT_EQ(streaming.objections(), Rules{});
+
+    RequestedByPromises cluster;
+    cluster.end_stream_of_a();
+    EXPECT_EQ(cluster.objections(), Rules{});
+    cluster.end_agent_of_a();
+    const Reason lack{
+        Rule::promises_out_of_reach, called("c"), {{"within_reach", std::int64_t{1}}, {"needed", std::int64_t{2}}}};
+    EXPECT_EQ(against_switchover(cluster.view, cluster.state, cluster.policy, called("c")), Reasons{lack});
+}
+
+TEST(RequestedSwitchover, counts_on_the_promise_of_a_stopped_node_only_during_its_repair) {
+    RequestedByPromises cluster;
+    Requested::stop(cluster.a());
+    EXPECT_EQ(cluster.objections(), (Rules{Rule::promises_out_of_reach, Rule::lease_out_of_reach}));
+    Word repairing;
+    repairing.repairing = true;
+    cluster.reports("a", repairing);
+    EXPECT_EQ(cluster.objections(), Rules{Rule::lease_out_of_reach});
+}
+
+TEST(RequestedSwitchover, needs_promises_only_if_an_agent_elects_by_them) {
+    RequestedByPromises cluster;
+    cluster.end_stream_of_a();
+    cluster.end_agent_of_a();
+    cluster.state = {};
+    EXPECT_EQ(cluster.objections(), Rules{});
+    Word promises;
+    promises.can_promise = promises.promises = true;
+    cluster.reports("c", promises);
+    EXPECT_EQ(cluster.objections(), Rules{Rule::promises_out_of_reach});
+}
+
 TEST(RequestedSwitchover, prefers_a_synchronous_target_only_in_a_strict_cluster) {
     Requested cluster;
     cluster.b().replicas->back().sync_state = "quorum";
