@@ -46,8 +46,8 @@ Result<Resolver::Addresses> look_up(const std::string& host) {
     Resolver::Addresses addresses;
     for (const auto* entry = list; entry != nullptr; entry = entry->ai_next) {
         char text[NI_MAXHOST] = {};
-        const int code =
-            ::getnameinfo(entry->ai_addr, entry->ai_addrlen, text, sizeof text, nullptr, 0, NI_NUMERICHOST);
+        const auto length = static_cast<socklen_t>(entry->ai_addrlen);  // a size_t on Windows
+        const int code = ::getnameinfo(entry->ai_addr, length, text, sizeof text, nullptr, 0, NI_NUMERICHOST);
         if (code == 0 && std::ranges::count(addresses, std::string{text}) == 0) addresses.emplace_back(text);
     }
     ::freeaddrinfo(list);

@@ -20,10 +20,10 @@ Error trouble(std::string_view what, const std::string& path, std::error_code er
 }
 
 // So that nobody who reads it is in the way of whoever replaces it.
-constexpr DWORD shared = FILE_SHARE_READ | FILE_SHARE_WRITE | FILE_SHARE_DELETE;
+constexpr DWORD share_all = FILE_SHARE_READ | FILE_SHARE_WRITE | FILE_SHARE_DELETE;
 
 Descriptor open(const std::string& path, DWORD access, DWORD how) {
-    return Descriptor{::CreateFileA(path.c_str(), access, shared, nullptr, how, FILE_ATTRIBUTE_NORMAL, nullptr)};
+    return Descriptor{::CreateFileA(path.c_str(), access, share_all, nullptr, how, FILE_ATTRIBUTE_NORMAL, nullptr)};
 }
 
 bool write_all(const Descriptor& file, std::string_view text) {

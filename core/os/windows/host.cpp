@@ -10,8 +10,6 @@
 #include "os/ignored_variables.hpp"
 #include "system.hpp"
 
-#include <iphlpapi.h>
-
 namespace pgcm {
 
 void prepare_process() {

@@ -5,7 +5,10 @@
 
 #include <windows.h>
 
-#undef interface  // is a word like others
+#include <iphlpapi.h>
+
+// The last header defines it as a macro, but pgcm uses it as a name.
+#undef interface
 
 #include <string>
 #include <system_error>
