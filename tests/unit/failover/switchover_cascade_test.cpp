@@ -123,6 +123,9 @@ TEST_F(ARequestedSwitchover, CountsOnlyStandbysThatCommitsMayWaitFor) {
 
 TEST_F(ARequestedSwitchover, MovesNobodyIfAStandbyThatMustStayDoesNotStream) {
     grow_to_five_nodes();
+    repoint(b(), "d");
+    EXPECT_EQ(cascading(), Names{});
+
     lose(b(), Reach::silent);
     EXPECT_EQ(cascading(), Names{});
 }
