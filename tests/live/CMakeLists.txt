@@ -22,12 +22,14 @@ endfunction()
 pgcm_live_files(default quickstart defaults bootstrap_schema)
 set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pgcm
 
-set(production applications archive blocked_replay bootstrap forked_segment guarantee
-    readiness second_primary settings site_settings slot_names
-    slow_archive slow_rejoin smart_shutdown stale_walsender standby_start
-    switchover_cascade switchover_outage untrusted_role wal_consumers)
+set(production applications bootstrap guarantee readiness second_primary settings site_settings smart_shutdown
+    switchover_cascade switchover_outage untrusted_role)
 pgcm_live_files(production ${production})
 pgcm_live_files(production state_directory NEEDS root)
+
+set(wal archive blocked_replay forked_segment slot_names slow_archive slow_rejoin stale_walsender standby_start
+    wal_consumers)
+pgcm_live_files(wal ${wal})
 
 set(liveness old_promises repair resume slot_copies stuck_server)
 pgcm_live_files(liveness ${liveness})
@@ -60,13 +62,15 @@ pgcm_planned_test(manual_planned hosts manual_planned)
 set(group upgrade)
 pgcm_planned_test(major_upgrade root major_upgrade Upgrade)
 pgcm_planned_test(major_upgrade_interrupted root major_upgrade Interrupted)
-pgcm_planned_test(upgrade_methods root upgrade_methods)
-pgcm_planned_test(upgrade_site root upgrade_site Check Files)
-pgcm_planned_test(upgrade_early_17 "root;micromamba" upgrade_site EarlySeventeen)
 pgcm_planned_test(removal_upgrade root removal Upgrade)
 pgcm_planned_test(major_upgrade_hosts hosts planned_hosts Upgrade)
 pgcm_planned_test(upgrade_power hosts upgrade_power PowerLoss.test_upgrade)
 pgcm_planned_test(rollback_power hosts upgrade_power PowerLoss.test_rollback)
+
+set(group upgrade_sites)
+pgcm_planned_test(upgrade_methods root upgrade_methods)
+pgcm_planned_test(upgrade_site root upgrade_site Check Files)
+pgcm_planned_test(upgrade_early_17 "root;micromamba" upgrade_site EarlySeventeen)
 
 set(group backup)
 pgcm_planned_test(archive_gap root archive_gap)
@@ -114,13 +118,13 @@ pgcm_fleets_test(from_patroni_three from_patroni ThreeNodes NEEDS hosts)
 pgcm_fleets_test(from_patroni_site from_patroni Site NEEDS hosts)
 
 # init and join take the first free port, which may be that of another test's stopped server.
-foreach(name defaults etcd_failover bootstrap_schema state_directory own_files removal ${production} ${membership}
-    ${liveness})
+foreach(name defaults etcd_failover bootstrap_schema state_directory own_files removal ${production} ${wal}
+    ${membership} ${liveness})
     set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
 endforeach()
 
-pgcm_live_files(hosts reboot shutdown package upgrade manual_setup manual_operations bootstrap_hosts sudo newcomer life
-    ordinary manual_monitoring manual_scripting NEEDS hosts)
+pgcm_live_files(hosts reboot shutdown package upgrade bootstrap_hosts sudo life ordinary NEEDS hosts)
+pgcm_live_files(manual newcomer manual_setup manual_operations manual_monitoring manual_scripting NEEDS hosts)
 # Two build pgcm, and the writers of the third need both cores.
 set_tests_properties(live_manual_setup live_upgrade live_reboot PROPERTIES RUN_SERIAL TRUE)
 
@@ -138,7 +142,7 @@ function(pgcm_debian13_test group file)
     pgcm_live_test(debian13_${file} GROUP ${group} NEEDS hosts COMMAND ${on_debian13} ${live}/${file}_test.py ${ARGN})
     set_tests_properties(live_debian13_${file} PROPERTIES FIXTURES_REQUIRED debian13)
 endfunction()
-# The group hosts, without what installs a program that was built for Debian 12.
+# The groups hosts and manual, without what installs a program that was built for Debian 12.
 foreach(file reboot shutdown package manual_operations bootstrap_hosts sudo newcomer life ordinary manual_monitoring
     manual_scripting)
     pgcm_debian13_test(debian13 ${file})
