@@ -59,6 +59,8 @@ std::optional<int> parent_process(int pid);
 bool is_zombie(int pid);
 // It was forked and has run no program since, which is true of every process of a server but the postmaster.
 bool is_forked_child(int pid);
+// This process of a server waits for a client's TLS handshake or startup packet (FACTS.md 65). False on Windows.
+bool awaits_startup_packet(int pid);
 
 // --- these ask the file system
 

@@ -6,6 +6,7 @@
 #include <boost/asio/io_context.hpp>
 #include <csignal>
 #include <list>
+#include <map>
 
 #include "os/host_shutdown.hpp"
 #include "server/local_server.hpp"
@@ -13,6 +14,28 @@
 namespace pgcm::server {
 
 constexpr auto signal_again = 100ms;
+
+namespace {
+
+// The postmaster waits for each client that connects during its shutdown, until authentication_timeout (FACTS.md 65).
+class StalledLogins {
+  public:
+    void terminate(const std::vector<int>& running, const ServedDirectory& directory, BootTime now) {
+        for (const int pid : running) {
+            if (!awaits_startup_packet(pid)) continue;
+
+            const auto since = first_seen_.try_emplace(pid, now).first->second;
+            if (now - since >= grace_period) signal_server_process(pid, directory, SIGTERM);
+        }
+    }
+
+  private:
+    // A client that is only far away still gets the server's error message.
+    static constexpr auto grace_period = 500ms;
+    std::map<int, BootTime> first_seen_;
+};
+
+}  // namespace
 
 bool Shutdown::gone() const {
     reap_ended();
@@ -32,6 +55,7 @@ void Shutdown::shut_down_fast(const std::vector<int>& running) const {
 // All that is done is repeated: a postmaster may have forked, or left orphans, in between.
 asio::awaitable<Result<void>> Shutdown::bring_down(BootTime immediate_at, BootTime kill_at, BootTime give_up_at) {
     std::optional<int> postmaster;
+    StalledLogins stalled_logins;
     for (bool tried = false; !gone(); tried = true) {
         const auto now = clock_.now();
         if (tried && now >= give_up_at) {
@@ -54,6 +78,8 @@ asio::awaitable<Result<void>> Shutdown::bring_down(BootTime immediate_at, BootTi
             quit_server(running, directory_);
         else if (!is_exiting)
             shut_down_fast(running);
+        stalled_logins.terminate(running, directory_, now);
+
         auto limit = now + signal_again;
         for (const auto deadline : {immediate_at, kill_at, give_up_at})
             if (deadline > now) limit = std::min(limit, deadline);

@@ -172,6 +172,13 @@ bool is_forked_child(int pid) {
     return (flags & forked_without_exec) != 0;
 }
 
+bool awaits_startup_packet(int pid) {
+    constexpr std::size_t blocked_signals = 32 - 3;
+    const auto mask = number_in<std::uint64_t>(StatFields{pid}.field(blocked_signals)).value_or(0);
+    const auto blocks = [mask](unsigned signal) { return ((mask >> (signal - 1)) & 1U) != 0; };
+    return blocks(SIGHUP) && blocks(SIGINT) && blocks(SIGUSR1) && !blocks(SIGTERM) && !blocks(SIGALRM);
+}
+
 std::optional<std::size_t> find_server_processes(const ServedDirectory& directory, std::span<int> found) {
     auto count = walk(directory, found);
     // The walk misses a child whose number begins anew below the place it has reached, when its parent ends meanwhile.

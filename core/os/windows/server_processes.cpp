@@ -89,6 +89,10 @@ bool is_zombie(int /*pid*/) {
     return false;
 }
 
+bool awaits_startup_packet(int /*pid*/) {
+    return false;
+}
+
 bool is_forked_child(int /*pid*/) {
     return false;
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <boost/asio/local/stream_protocol.hpp>
 #include <csignal>
 
 #include "os/files.hpp"
@@ -188,6 +189,32 @@ TEST_F(ServerTest, ACleanStopIsEscalatedOnlyWithoutProgress) {
     ASSERT_GT(checkpointer, 0);
     ::kill(checkpointer, SIGSTOP);
     EXPECT_TRUE(loop.wait(server.server->stop(StopMode::clean, 3s)));
+}
+
+// FACTS.md 65
+TEST_F(ServerTest, AStalledLoginDoesNotHoldUpAShutdown) {
+    TestServer server{directory, "a", 5501};
+    server.initdb();
+    for (const auto mode : {StopMode::fast, StopMode::immediate}) {
+        const int postmaster = server.start();
+        const int checkpointer = child_named(server, "checkpointer");
+        ASSERT_GT(checkpointer, 0);
+        ::kill(checkpointer, SIGSTOP);
+        ::kill(postmaster, SIGINT);
+        ASSERT_TRUE(server.ask("SELECT pg_sleep(5)").starts_with("failed"));
+
+        asio::io_context io;
+        asio::local::stream_protocol::socket silent_client{io};
+        silent_client.connect(server.socket_dir + "/.s.PGSQL.5501");
+        // Connections are accepted in order, so the silent one has its process after this.
+        ASSERT_NE(server.ask("SELECT 1").find("shutting down"), std::string::npos);
+        ::kill(checkpointer, SIGCONT);
+
+        const auto now = server.clock.now();
+        const auto never = now + 1h;
+        ASSERT_TRUE(loop.wait(server.server->fence(mode == StopMode::fast ? never : now, never, now + 20s)));
+        EXPECT_FALSE(test::there(server.data_dir + "/postmaster.pid")) << "the postmaster has exited by itself";
+    }
 }
 
 TEST_F(ServerTest, DownMeansThatNoProcessIsLeft) {
