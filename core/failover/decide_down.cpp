@@ -223,27 +223,36 @@ void lets_lease_go(DecisionContext& context) {
     if (!hands_lease_over(context, patience)) wish(context, LeaseWishKind::none);
 }
 
+void wait_as_standby(DecisionContext& context) {
+    context.say(Rule::waits_as_standby, context.local.node);
+    context.act(ActionKind::start_as_standby, context.local.node);
+}
+
 // A former primary is not started as one without the lease; as a standby without an upstream it does no harm.
 void start_under_lease(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const bool restarts = restarts_after_crash(view, state, policy) && !is_unfit(view, state);
     const nanoseconds patience = restarts ? policy.primary_start_timeout : 0ms;
     if (hands_lease_over(context, patience)) return;
-    // Where packets are lost, one look at the standby that it gave way to proves nothing.
-    const auto looks = 4 * (policy.scan_period + policy.probe_timeout);
-    const auto back_at = state.local_ran_at.value_or(context.down_since()) + looks;
+    // One failed probe does not prove that nobody can take over. Behind a lossy link no number of them does, so there
+    // the votes are released for an election.
+    const bool releases_votes = is_unfit(view, state) && sickness(view, state) == Sickness::packets_lost;
+    const auto probes = (releases_votes ? 1 : 4) * (policy.scan_period + policy.probe_timeout);
+    const auto stopped_at = std::max(context.down_since(), state.local_ran_at.value_or(BootTime{}));
+    const auto back_at = stopped_at + probes;
     if (is_unfit(view, state) && has_lease(context) && view.at < back_at)
         return context.wait(Rule::hand_over_after_crash, back_at);
+    if (releases_votes) {
+        wish(context, LeaseWishKind::none);
+        return wait_as_standby(context);
+    }
     // After a short outage of the network, a renewal spares the cluster an election and a rewind.
     if (!has_lease(context) && can_renew_lease(context))
         return context.wait(Rule::lease_renewed_first, *view.lease->valid_until);
-    if (!has_lease(context)) {
-        context.say(Rule::waits_as_standby, local.node);
-        return context.act(ActionKind::start_as_standby, local.node);
-    }
+    if (!has_lease(context)) return wait_as_standby(context);
     // A server that lets nobody in may be down long before it dies; it may have died while the host stood, too.
     const auto last_look = view.host->looked_at - policy.scan_period - policy.probe_timeout;
-    const auto lived = std::max({context.down_since(), state.local_ran_at.value_or(BootTime{}), last_look});
+    const auto lived = std::max(stopped_at, last_look);
     if (*view.lease->valid_until - policy.lease_ttl < lived) {
         context.look_again(view.at + soon);
         context.decision.wish.soon = true;  // else the start waits for the next renewal
@@ -313,8 +322,7 @@ void decide_down(DecisionContext& context) {
             context.say(Rule::former_primary_rejoins, local.node, {{"primary", primary->node.str()}});
             return context.act(ActionKind::rejoin, primary->node);
         }
-        context.say(Rule::waits_as_standby, local.node);
-        return context.act(ActionKind::start_as_standby, local.node);
+        return wait_as_standby(context);
     }
     if (was_primary) return start_former_primary(context);
     // Each time it listened, and ended before it let anybody in: its WAL does not fit the history that it was given.

@@ -39,14 +39,40 @@ bool loses_packets_everywhere(const View& view, const State& state) {
     return any;
 }
 
+// Behind a lossy link, the probes of all standbys rarely succeed at once. One whose agent still reports is taken to be
+// able to vote and promise. It has no WAL position in this view, so it is no successor.
+View with_presumed_standbys(const View& view, const Policy& policy) {
+    auto presumed = view;
+    for (auto& node : presumed.nodes) {
+        const bool is_late = node.reach == Reach::stalled || node.reach == Reach::silent;
+        if (!is_late || !word_of(node.node, view, policy)) continue;
+
+        node.reach = Reach::accepting;
+        node.role = Role::standby;
+    }
+    return presumed;
+}
+
 const Observation* healthier_standby(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
+    const auto presumed = sickness(view, state) == Sickness::packets_lost ? with_presumed_standbys(view, policy) : view;
     const auto found = std::ranges::find_if(view.nodes, [&](const Observation& node) {
         const auto word = word_of(node.node, context.view, context.policy);
         return word && word->sick == Sickness::none &&
-               against_switchover(context.view, context.state, context.policy, node.node).empty();
+               against_switchover(presumed, context.state, context.policy, node.node).empty();
     });
     return found == view.nodes.end() ? nullptr : &*found;
+}
+
+// Where packets are lost, the election may have missed a healthy standby whose probe failed. And the standbys of a
+// former primary need time to stream its last WAL.
+bool may_overlook_candidate(const DecisionContext& context) {
+    if (context.state.last_primary == context.local.node) return true;
+
+    return std::ranges::any_of(context.view.nodes, [&](const Observation& node) {
+        if (node.node == context.state.last_primary || accepts_as(Role::standby, node)) return false;
+        return word_of(node.node, context.view, context.policy).value_or(Word{}).sick == Sickness::none;
+    });
 }
 
 }  // namespace
@@ -83,7 +109,8 @@ bool gives_way_as_sick(DecisionContext& context) {
 bool leaves_lead_to_others(DecisionContext& context, const std::optional<NodeName>& winner, BootTime lost_at) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto sick = sickness(view, state);
-    const bool alone = winner == local.node && sick != Sickness::packets_lost;
+    const bool is_uncertain = sick == Sickness::packets_lost && may_overlook_candidate(context);
+    const bool alone = winner == local.node && !is_uncertain;
     const auto until = lost_at + policy.failover_after + policy.primary_start_timeout;
     if (sick == Sickness::none || alone || view.at >= until) return false;
     context.wait(Rule::leaves_lead_to_others, until, {{"why", std::string(name_of(sick))}});

@@ -42,6 +42,10 @@ void World::begin() {
     for (int i = 0; i < 2; ++i) client(i);
     for (const auto& fault : scenario.faults) schedule_fault(fault);
     if (!setting.loses) schedule.at(scenario.heals_at, [this] { heal(); });
+    if (setting.promotion_by)
+        schedule.at(*setting.promotion_by, [this] {
+            if (promotions_ == 0) violated("no standby was promoted in time");
+        });
 }
 
 void World::schedule_fault(const Fault& fault) {

@@ -99,6 +99,12 @@ void Agent::beat() {
     after(limit() > 0ms ? limit() / 4 : world_.setting.scan_period, [this] { beat(); });
 }
 
+// TCP also retransmits to a host that is off. That is modelled only while some link loses packets.
+static bool shows_packet_loss(const World& world, int from, int to) {
+    if (from == to || std::ranges::none_of(world.hosts, &Host::lossy_link)) return false;
+    return world.host(from).lossy_link || world.host(to).lossy_link || !world.host(to).on;
+}
+
 void Agent::looked(std::size_t target, BootTime asked, Came came, Observation seen) {
     const auto nodes = view_.nodes.size();
     auto& before = target < nodes ? view_.nodes[target] : view_.witnesses[target - nodes];
@@ -119,6 +125,7 @@ void Agent::looked(std::size_t target, BootTime asked, Came came, Observation se
             break;
         case Came::nothing: seen.reach = Reach::silent; break;
     }
+    seen.lossy = shows_packet_loss(world_, node_, static_cast<int>(target)) ? 10 : 0;
     const bool changed =
         before.reach != seen.reach || before.role != seen.role || before.timeline != seen.timeline ||
         before.synchronous_standby_names != seen.synchronous_standby_names || before.upstream != seen.upstream ||

@@ -23,6 +23,7 @@ enum class FaultKind {
     cut_both,            // both ways
     isolate,             // node from all others
     slow,                // the links of a node delay and lose
+    lose_packets,        // TCP retransmits on the links of a node, and the probes show it; only in stories
     jump_clock,          // the wall clock is set
     crowd,               // the connection slots are used up, those for replication too
     disk_full,           // nothing can be written
@@ -111,11 +112,12 @@ struct Setting {
     bool liveness = false;
     // A node or the_primary. Nothing heals: that host dies instead, if the guarantee allows it (guarantee.cpp).
     std::optional<int> loses;
-    milliseconds round_trip{0};          // between two hosts, beyond that of a local network
-    milliseconds repair_takes{0};        // a rewind or a clone, at most; 0: less than any lease
-    int wal_kept = 0;                    // records that a server keeps without a slot; 0: all
-    std::optional<int> most_promotions;  // more are a violation
-    bool calm = false;                   // nothing in it is a reason for a failover
+    milliseconds round_trip{0};                // between two hosts, beyond that of a local network
+    milliseconds repair_takes{0};              // a rewind or a clone, at most; 0: less than any lease
+    int wal_kept = 0;                          // records that a server keeps without a slot; 0: all
+    std::optional<int> most_promotions;        // more are a violation
+    std::optional<milliseconds> promotion_by;  // no promotion until then is a violation
+    bool calm = false;                         // nothing in it is a reason for a failover
     Reconfigured reconfigured = Reconfigured::nothing;
     bool strict_varies() const { return reconfigured >= Reconfigured::strict; }
     // Enough nodes promise a new primary that no commit is acknowledged without it: the lease of the old one may go on.

@@ -91,6 +91,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.suspect_after = duration();
     else if (key == "most_promotions")
         s.most_promotions = std::stoi(value);
+    else if (key == "promotion_by")
+        s.promotion_by = duration();
     else if (key == "calm")
         s.calm = value == "1";
     else
@@ -137,6 +139,7 @@ std::string write(const Scenario& scenario) {
             << " wal_kept=" << s.wal_kept << " suspect=" << s.suspect_after.count();
     if (s.loses) out << " loses=" << letter_of(*s.loses);
     if (s.most_promotions) out << " most_promotions=" << *s.most_promotions;
+    if (s.promotion_by) out << " promotion_by=" << s.promotion_by->count();
     if (s.calm) out << " calm=1";
     out << "\n";
     for (const auto& fault : scenario.faults)

@@ -85,6 +85,8 @@ void World::send(int from, int to, std::function<void()> what) {
     const bool slow = from != to && (host(from).slow_link || host(to).slow_link);
     if (slow && dice.chance(0.2)) return;
     if (slow) delay = dice.between(1ms, 300ms);
+    const bool lossy = from != to && (host(from).lossy_link || host(to).lossy_link);
+    for (Time timeout = 200ms; lossy && dice.chance(0.1); timeout *= 2) delay += timeout;
     if (from != to) delay += Time{setting.round_trip} / 2;
     if (from != to) sent_.push_back(schedule.now());
     if (const auto fate = scenario.messages.find(sent_.size()); from != to && fate != scenario.messages.end()) {
@@ -251,7 +253,8 @@ void World::promote_server(int node) {
             promoted.replayed = promoted.wal.size();
             promoted.history.push_back({promoted.timeline, lsn_of(promoted.wal.size())});
             ++promoted.timeline.value;
-            if (setting.most_promotions && ++promotions_ > *setting.most_promotions) violated("too many promotions");
+            ++promotions_;
+            if (setting.most_promotions && promotions_ > *setting.most_promotions) violated("too many promotions");
             end_streams(node);
             note(name_of_host(node) + " is primary on timeline " + std::to_string(promoted.timeline.value));
             // One whose host was frozen amid it may come out of it late, before anybody can stop it.

@@ -1,5 +1,5 @@
-# The network of a loses packets, and a gives way to b. In that very moment neither b nor c answers. That proves nothing
-# where packets are lost, so a does not come back at once; then b is seen again, and gets the votes.
+# The server of a answers late, and a gives way to b. In that very moment neither b nor c answers. One probe proves
+# nothing, so a does not come back at once; then b is seen again, and gets the votes.
 cluster quorum=majority ttl=10s sync=off
   a primary 0/5000
   b standby 0/5000 follows a says=can_promise

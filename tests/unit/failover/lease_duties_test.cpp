@@ -314,6 +314,31 @@ TEST_F(UnhealthyLeaseHolder, StepsDownOnlyAsSolePrimaryAndForASwitchoverTarget) 
     EXPECT_FALSE(gives(Rule::no_healthier_standby)) << "the rules for two primaries decide";
 }
 
+TEST_F(UnhealthyLeaseHolder, BehindALossyLinkNeedsAnAnswerOnlyFromItsSuccessor) {
+    use_strict_sync();
+    state.by_promises = true;
+    state.sick_since = start - policy.sick_after;
+    reports("c", {});
+    b().sessions->push_back(agent_session(c().node));
+    b().sessions->push_back(agent_session(a().node));
+    b().replicas.emplace(1).front().application_name = "c";
+    a().lossy = c().lossy = 10;
+    c().last_contact = start;
+
+    stop(a(), Reach::stalled);
+    EXPECT_FALSE(apply(gives_way_as_sick)) << "the agent of a does not report";
+
+    reports("a", {});
+    for (const auto reach : {Reach::refused, Reach::silent, Reach::stalled}) {
+        stop(a(), reach);
+        EXPECT_EQ(apply(gives_way_as_sick), reach != Reach::refused) << name_of(reach);
+    }
+    EXPECT_EQ(decision.actions.at(0).node, c().node);
+
+    b().late = 10;
+    EXPECT_FALSE(apply(gives_way_as_sick)) << "only packet loss explains the missing answer";
+}
+
 TEST_F(UnhealthyLeaseHolder, IsNotRestartedOnAStalledDisk) {
     EXPECT_FALSE(is_unfit(view, state));
     view.host->disk_stalled = true;
@@ -332,6 +357,79 @@ TEST_F(UnhealthyLeaseHolder, BlamesItsNetworkIfAnyLossyVoterStillAnswers) {
     EXPECT_EQ(sickness(view, state), Sickness::none);
     a().last_contact = start;
     EXPECT_EQ(sickness(view, state), Sickness::packets_lost);
+}
+
+// The host of the primary a is lost, and the link of b loses packets.
+struct LossyStandby : LeaseHolder {
+    LossyStandby() {
+        state.last_primary = a().node;
+        stop(a(), Reach::silent);
+        a().lossy = c().lossy = 10;
+        c().last_contact = start;
+    }
+    bool defers(const Observation& winner) {
+        auto applied = context();
+        return leaves_lead_to_others(applied, winner.node, start);
+    }
+};
+
+TEST_F(LossyStandby, TakesOverIfItWinsAgainstAllOthers) {
+    EXPECT_FALSE(defers(b()));
+    EXPECT_TRUE(defers(c()));
+}
+
+TEST_F(LossyStandby, WaitsForAnUnseenStandbyUnlessThatIsUnhealthy) {
+    stop(c(), Reach::stalled);
+    EXPECT_TRUE(defers(b()));
+
+    Word status;
+    reports("c", status);
+    EXPECT_TRUE(defers(b()));
+
+    status.sick = Sickness::packets_lost;
+    reports("c", status);
+    EXPECT_FALSE(defers(b()));
+}
+
+TEST_F(LossyStandby, LetsTheOthersCatchUpIfItWasThePrimary) {
+    a().reach = Reach::accepting;
+    a().role = Role::standby;
+    state.last_primary = b().node;
+    EXPECT_TRUE(defers(b()));
+}
+
+// The primary b has just stopped behind a lossy link. It cannot hand over, because c does not answer.
+struct LossyFormerPrimary : LeaseHolder {
+    LossyFormerPrimary() {
+        stop(b());
+        stop(c(), Reach::stalled);
+        a().lossy = c().lossy = 10;
+        a().last_contact = b().last_contact = start;
+        state.local_down_since = view.host->looked_at = start;
+        view.host->process = Process::stopped;
+        view.host->directory_role = DataDirectoryRole::primary;
+    }
+    void decide_after(nanoseconds time) {
+        view.at = start + time;
+        decision = decide(view, state, policy);
+    }
+};
+
+TEST_F(LossyFormerPrimary, ReleasesItsVotesAfterOneMoreProbe) {
+    state.gave_way = view.taken_at;
+    state.local_ran_at = start - 1min;  // an inspection from before the shutdown
+    decide_after(1999ms);
+    EXPECT_EQ(decision.wish.kind, LeaseWishKind::keep);
+    EXPECT_TRUE(decision.actions.empty());
+
+    decide_after(2s);
+    EXPECT_EQ(decision.wish.kind, LeaseWishKind::none);
+    EXPECT_TRUE(does(ActionKind::start_as_standby));
+}
+
+TEST_F(LossyFormerPrimary, IsRestartedIfItOnlyCrashed) {
+    decide_after(2s);
+    EXPECT_TRUE(does(ActionKind::start));
 }
 
 }  // namespace pgcm::failover::lease_duties_test

@@ -185,6 +185,7 @@ TEST_F(AnElectedCandidate, IsPromotedInManualModeOnlyByASwitchover) {
 TEST_F(AnElectedCandidate, CompletesASwitchoverDespitePacketLoss) {
     a().lossy = c().lossy = 9;
     c().last_contact = start;
+    c().reach = Reach::stalled;  // so it may be a healthier candidate
     request_switchover_to(b());
     EXPECT_FALSE(plans(ActionKind::promote));
 
