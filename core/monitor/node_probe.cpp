@@ -7,6 +7,7 @@
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <charconv>
 
 #include "model/view.hpp"
 #include "postgres/role_settings.hpp"
@@ -32,6 +33,15 @@ constexpr milliseconds history_patience = 100ms;  // of a probe for watch_histor
 // The server refused it; a late answer, or none, tells nothing of a right.
 bool is_forbidden(const postgres::Answer<std::string>& answer) {
     return !answer && (answer.error().reach == Reach::accepting || answer.error().reach == Reach::rejecting);
+}
+
+// A lost reply is retransmitted by the server's host, so no local counter shows it. It arrives a retransmission timeout
+// later than the round trip and the server's own time explain.
+bool was_retransmitted(milliseconds reply_delay, std::string_view execution_ms, nanoseconds round_trip) {
+    constexpr auto shortest_timeout = 180ms;  // Linux has 200 ms; round_trip includes some time of the server
+    milliseconds::rep executed = 0;
+    std::from_chars(execution_ms.data(), execution_ms.data() + execution_ms.size(), executed);
+    return reply_delay - milliseconds{executed} >= round_trip + shortest_timeout;
 }
 
 // A primary that stops for a switchover is left alone for this long: rejected logins would delay its shutdown, and no
@@ -141,7 +151,7 @@ asio::awaitable<postgres::Answer<void>> NodeProbe::ask_status(Observation& seen,
         const auto answer = co_await ask(std::move(sql), give_up_at);
         if (!answer) co_return tl::unexpected(answer.error());
         answered_at = clock_.now();
-        if (answer->empty() || answer->back().rows.size() != 1 || answer->back().rows[0].size() != 2)
+        if (answer->empty() || answer->back().rows.size() != 1 || answer->back().rows[0].size() != 3)
             co_return nonsense("unexpected result of the status query");
         if (anew) {
             auto read = read_settings(answer->front().single().value_or(""));
@@ -155,6 +165,7 @@ asio::awaitable<postgres::Answer<void>> NodeProbe::ask_status(Observation& seen,
         asks = !anew && row[0] != settings_->loaded;
         anew = true;
         status = row[1].value_or("");
+        if (was_retransmitted(session_.reply_delay(), row[2].value_or(""), round_trip_)) reply_was_lost_ = true;
     }
     const auto half_way = (answered_at - seen.asked_at) / 2;
     const auto wall = clock_.wall() - std::chrono::duration_cast<std::chrono::microseconds>(half_way);
@@ -308,6 +319,7 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
     const auto give_up_at = seen.asked_at + limit();
     const bool had_session = session_.connected();  // a login takes longer than an answer
     const auto resent = session_.resent();
+    reply_was_lost_ = false;
     co_await look(seen, give_up_at);
     if (seen.reach == Reach::stalled && beats()) miss(seen);
     // Of a server that has led only since: what kept its answer back was the network of this node, or its own.
@@ -339,7 +351,9 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
     // Of a host that stands still now and then, the agent itself comes too late.
     if (seen.reach == Reach::accepting || seen.reach == Reach::stalled)
         seen.late = late_.add(clock_.now() - std::min(seen.asked_at, due_) >= timeout_ / 2);
-    seen.lossy = lossy_.add(session_.resent() > resent || session_.resends());
+    // A reply that is still missing may be lost or only slow, so that probe does not count either way.
+    const bool lost_packet = session_.resent() > resent || session_.resends() || reply_was_lost_;
+    seen.lossy = lost_packet || seen.reach != Reach::stalled ? lossy_.add(lost_packet) : lossy_.count();
     if (latest_.reach != Reach::rejecting) rejecting_since_ = seen.asked_at;
     latest_ = std::move(seen);
 }

@@ -37,8 +37,9 @@ class LastLooks {
   public:
     int add(bool such) {
         looks_ = ((looks_ << 1U) | (such ? 1U : 0U)) & 0xFFFFFU;
-        return std::popcount(looks_);
+        return count();
     }
+    int count() const { return std::popcount(looks_); }
 
   private:
     std::uint32_t looks_ = 0;
@@ -143,6 +144,7 @@ class NodeProbe {
     BootTime notified_at_;   // when a notification last led to a look
     bool crowded_ = false;   // let in only as a replication session (FACTS.md 10)
     LastLooks late_, lossy_;
+    bool reply_was_lost_ = false;     // during the present probe
     BootTime due_ = BootTime::max();  // when the next look was to begin
     Observation latest_;
 

@@ -258,6 +258,11 @@ void read_common(const json& row, const ServerSettings& settings, WallTime wall,
     if (lock) node.vote = read_vote(row, settings, *lock);
 }
 
+// The execution time is the last column, so that it includes the others.
+constexpr std::string_view status_head = R"(SELECT pg_conf_load_time()::text, row_to_json(v),
+  (extract(epoch FROM clock_timestamp() - statement_timestamp()) * 1000)::int8
+FROM (SELECT pg_is_in_recovery() AS in_recovery, extract(epoch FROM clock_timestamp())::float8 AS now)";
+
 // `sessions` are those of agents and of walsenders and of who holds a lock.
 std::string statement(std::string_view columns, std::string_view figures, std::string_view sources,
                       std::string_view wanted, const std::optional<LeaseLock>& lock) {
@@ -274,13 +279,12 @@ std::string statement(std::string_view columns, std::string_view figures, std::s
         which += which.empty() ? "pid = ANY (l.pids)" : " OR pid = ANY (l.pids)";
     }
     return fmt::format(
-        R"(SELECT pg_conf_load_time()::text, row_to_json(v) FROM (SELECT pg_is_in_recovery() AS in_recovery,
-  extract(epoch FROM clock_timestamp())::float8 AS now,{}{}
+        R"({},{}{}
   FROM (SELECT quote_ident(current_user)::regrole::oid AS oid OFFSET 0) r,
   {}LATERAL (SELECT {} FILTER (WHERE {}) AS sessions{}
     FROM pg_stat_get_activity(NULL)) a) v)",
-        lock ? " l.locks," : "", columns, from, fmt::format(fmt::runtime(sessions), lock ? holders : ""), which,
-        figures);
+        status_head, lock ? " l.locks," : "", columns, from, fmt::format(fmt::runtime(sessions), lock ? holders : ""),
+        which, figures);
 }
 
 }  // namespace
@@ -307,8 +311,7 @@ std::string status_sql(const std::optional<LeaseLock>& lock, milliseconds agent_
 
 std::string witness_sql(const std::optional<LeaseLock>& lock) {
     if (lock) return statement(" a.sessions", "", "", "", lock);
-    return "SELECT pg_conf_load_time()::text, row_to_json(v) FROM (SELECT pg_is_in_recovery() AS in_recovery,\n"
-           "  extract(epoch FROM clock_timestamp())::float8 AS now) v";
+    return fmt::format("{}) v", status_head);
 }
 
 bool replication_takes_status(int server_version) {

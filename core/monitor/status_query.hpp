@@ -35,8 +35,8 @@ Result<ServerSettings> read_settings(std::string_view json);
 // this long, or for three probes if that is longer, counts as absent.
 inline constexpr milliseconds shortest_agent_expiry = 10s;
 
-// All else that every turn needs: a single statement whose row has ServerSettings::loaded and a JSON object. With a
-// lock, also the vote. Works on 12 to 18 and on hot standbys.
+// All else that every turn needs: a single statement whose row has ServerSettings::loaded, a JSON object and the
+// server's execution time in ms. With a lock, also the vote. Works on 12 to 18 and on hot standbys.
 std::string status_sql(const std::optional<LeaseLock>& lock = {}, milliseconds agent_expiry = shortest_agent_expiry);
 // Whether a replication session can be asked so: with several statements, and comments (FACTS.md 10).
 bool replication_takes_status(int server_version);

@@ -2,6 +2,7 @@
 // Sockets that somebody else has opened, for Asio to wait for.
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/generic/stream_protocol.hpp>
+#include <chrono>
 #include <cstdint>
 
 #include "socket_handle.hpp"  // of this system
@@ -32,6 +33,7 @@ class SocketWatch {
 struct Resends {
     std::uint32_t count = 0;  // how often TCP had to send something again, because the network lost it or its answer
     bool waits = false;       // and nothing has come back since
+    std::chrono::milliseconds reply_delay{0};  // from the last data that was sent until the last that has arrived
 };
 // All zero where it is no TCP connection, or the system does not tell.
 Resends resends_of(NativeSocket connection);

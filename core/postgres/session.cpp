@@ -80,6 +80,10 @@ std::uint32_t Session::resent() const {
     return resent_before_ + resends_on(connection_.get()).count;
 }
 
+milliseconds Session::reply_delay() const {
+    return resends_on(connection_.get()).reply_delay;
+}
+
 bool Session::resends() const {
     return resends_on(connection_.get()).waits;
 }

@@ -79,6 +79,8 @@ class Session {
     // those before it. 0 on a Unix socket.
     std::uint32_t resent() const;
     bool resends() const;  // and nothing has come back since
+    // How long the last reply took, as the kernel saw it: a delay of this process does not count. 0 on a Unix socket.
+    milliseconds reply_delay() const;
 
     static std::string quote_literal(std::string_view text);  // with E'' where needed; safe for UTF-8
 

@@ -44,7 +44,9 @@ Resends resends_of(NativeSocket connection) {
     tcp_info info{};
     socklen_t size = sizeof info;
     if (connection < 0 || ::getsockopt(connection, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return {};
-    return {info.tcpi_total_retrans, info.tcpi_retransmits > 0};
+
+    const std::chrono::milliseconds since_sent{info.tcpi_last_data_sent}, since_received{info.tcpi_last_data_recv};
+    return {info.tcpi_total_retrans, info.tcpi_retransmits > 0, since_sent - since_received};
 }
 
 std::size_t most_sockets() {
