@@ -1,4 +1,4 @@
 # A minute of bytes that no client would send; clang's, whatever compiler the rest is built with.
-pgcm_test(fuzz_requests GROUP random TIMEOUT 900 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${CMAKE_BINARY_DIR} 60
+pgcm_test(fuzz_requests GROUP fuzz TIMEOUT 900 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${CMAKE_BINARY_DIR} 60
     PROPERTIES PROCESSORS 2)
-add_dependencies(tests_random pgcm_http)  # for page_files.cpp
+add_dependencies(tests_fuzz pgcm_http)  # for page_files.cpp

@@ -33,11 +33,13 @@ pgcm_live_files(wal ${wal})
 
 set(liveness old_promises repair resume slot_copies stuck_server)
 pgcm_live_files(liveness ${liveness})
-pgcm_live_files(liveness link_outage networks new_addresses own_files slow_network NEEDS root)
+pgcm_live_files(liveness own_files NEEDS root)
 pgcm_live_test(removal GROUP liveness NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
 
 pgcm_live_files(liveness mixed_releases NEEDS hosts)
 set_tests_properties(live_mixed_releases PROPERTIES RUN_SERIAL TRUE)  # it builds the latest release
+
+pgcm_live_files(network link_outage networks new_addresses packet_loss slow_network NEEDS root)
 
 set(membership admin cluster_config init_durability membership_change recover rotate witness)
 pgcm_live_files(membership ${membership})
