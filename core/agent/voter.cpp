@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "postgres/role_settings.hpp"
@@ -209,11 +210,26 @@ Voter::Voter(asio::any_io_executor executor, postgres::Resolver& resolver, const
     conninfo_.set("application_name", postgres::session_name(terms_.self));
 }
 
+// TCP repeats a lost SYN only after a second, which may be all that is left of the lease when a link returns. So while
+// the vote still counts, an unreachable host gets shorter attempts. A login that has begun gets the whole timeout.
+asio::awaitable<postgres::Answer<void>> Voter::connect(milliseconds timeout) {
+    // The session's default would follow the shorter attempt.
+    conninfo_.set_default("tcp_user_timeout", std::to_string(std::max<milliseconds>(timeout, 1s).count()));
+
+    if (is_unreachable_ && clock_.now() < held_until_) {
+        const auto shorter = std::clamp(2 * answer_took_, timeout / 5, timeout);
+        auto opened = co_await session_.connect(conninfo_, shorter, postgres::Delay::waits);
+        if (opened || opened.error().reach != Reach::stalled) co_return opened;
+    }
+    co_return co_await session_.connect(conninfo_, timeout, postgres::Delay::waits);
+}
+
 asio::awaitable<postgres::Answer<void>> Voter::open(milliseconds timeout) {
     silent_.reset();
     ends_by_itself_ = false;
     promised_ = 0;
-    auto opened = co_await session_.connect(conninfo_, timeout, postgres::Delay::waits);
+    auto opened = co_await connect(timeout);
+    is_unreachable_ = !opened && opened.error().reach == Reach::silent;
     if (!opened && opened.error().sqlstate == too_many_connections) {
         auto aside = conninfo_;
         aside.set("replication", "database");  // takes none of max_connections (FACTS.md 10)
@@ -291,7 +307,11 @@ asio::awaitable<Result<failover::VoterAnswer>> Voter::ask(failover::VoterQuestio
     if (auto reserved = reserve_server(tables->back()); !reserved) co_return fail(reserved.error());
     watch_silence(tables->back());
     auto answer = read_answer(tables->back(), terms_);
-    if (answer && answer->held) promised_ = answer->promised;
+    if (answer && answer->held) {
+        promised_ = answer->promised;
+        held_until_ = began + terms_.ttl;
+        answer_took_ = to_ms(clock_.now() - began);
+    }
     if (answer && session_.server_version() >= has_idle_timeout) answer->idle_limit = terms_.idle;
     if (!answer || !terms_.looks_only) co_return answer;
     const auto recovery = tables->at(tables->size() - 2).single();

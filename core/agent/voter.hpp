@@ -63,6 +63,7 @@ class Voter : public VoterLink {
 
   private:
     asio::awaitable<postgres::Answer<void>> open(milliseconds timeout);
+    asio::awaitable<postgres::Answer<void>> connect(milliseconds timeout);
     std::string idle_limit_sql() const;
     std::string statement(const failover::VoterQuestion& ask);
     milliseconds left(BootTime give_up_at) const;
@@ -78,6 +79,9 @@ class Voter : public VoterLink {
     bool ends_by_itself_ = false;  // idle_session_timeout is set
     bool is_duplicate_ = false;    // its server has answered for another voter
     Term promised_ = 0;            // by this session, as its last answer told
+    bool is_unreachable_ = false;  // its host has not answered the last connection attempt
+    BootTime held_until_{};        // a ttl after it last confirmed this agent's lock
+    milliseconds answer_took_{0};  // that confirmation
 };
 
 }  // namespace pgcm::agent
