@@ -28,6 +28,12 @@ void rethrow(const std::exception_ptr& bug) {
     if (bug) std::rethrow_exception(bug);
 }
 
+// One failed probe is not enough: over a lossy link, no action that needs that node would ever complete.
+bool has_stopped_answering(const Observation* node, const Policy& policy, BootTime now) {
+    if (node == nullptr || node->reach == Reach::accepting || !node->last_contact) return false;
+    return now - *node->last_contact >= policy.scan_period + 2 * policy.probe_timeout;
+}
+
 }  // namespace
 
 Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, const RunOptions& options,
@@ -54,6 +60,9 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
     local_node_.emplace(config_, around_.clock, options_.dry_run, [this](const Step& step) { report_step(step); });
     action_executor_ = local_node_->action_executor(observer_.resolver());
     action_executor_->poolers = &poolers_;
+    action_executor_->is_lost = [this](const NodeName& node) {
+        return has_stopped_answering(observer_.prober().latest(node), config_.policy, around_.clock.now());
+    };
     if (failover_.lease() != nullptr) {
         lease_executor_ =
             std::make_unique<LeaseExecutor>(io, config_, around_, options_.dry_run, observer_.resolver(), failover_,

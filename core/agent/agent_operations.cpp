@@ -230,8 +230,14 @@ asio::awaitable<void> Agent::perform(Action action, View view) {
 
 // Once Failover knows of it, and when it is to be tried again.
 void Agent::tell_end(const failover::ActionEnded& ended) {
-    if (!ended.error || ended.error->code == ErrorCode::interrupted) return;
+    if (!ended.error) return;
+
     const std::string name{name_of(ended.action.kind)};
+    if (ended.error->code == ErrorCode::interrupted) {
+        const auto text = output::words(ended.action) + "; abandoned: " + ended.error->what;
+        return around_.log.say(node::Level::info, "operation", text, {{"action", name}});
+    }
+
     Facts facts{{"action", name}, {"hint", ended.error->hint}};
     if (const auto failure = failover_.failures().find(name); failure != failover_.failures().end())
         facts.push_back({"again_in_ms", failure->second.pause.count()});

@@ -67,6 +67,7 @@ class LocalExecutor final : public ActionExecutor {
             case ActionKind::follow: {
                 server::FollowRequest request{*action.node, reach(*action.node), local_node_.own_slot(),
                                               local_node_.peer_slots(false), false};
+                if (is_lost) request.is_lost = std::bind_front(is_lost, *action.node);
                 const auto* there = view.find(*action.node);
                 if (there != nullptr) {
                     request.slot_exists = std::ranges::count(there->idle_slots, request.slot) > 0;

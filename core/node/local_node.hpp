@@ -34,7 +34,8 @@ class ActionExecutor {
     virtual asio::awaitable<Result<std::string>> finish(View view) = 0;
 
     LeaseCalls lease;
-    PoolerKeeper* poolers = nullptr;  // null outside of an agent
+    std::function<bool(const NodeName&)> is_lost;  // the agent's probes of that node keep failing; may be empty
+    PoolerKeeper* poolers = nullptr;               // null outside of an agent
 };
 
 // Tells one promotion from another: a random UUID.

@@ -34,28 +34,16 @@ class Follow {
                    site.command_timeout} {}
 
     asio::awaitable<Result<OperationReport>> run() {
-        using namespace asio::experimental::awaitable_operators;
-        auto done = co_await check();
+        auto done = co_await unless_lost(check());
         if (done) done = co_await retarget_timeline(site_, runner_, local_, primary_);
         if (done) done = co_await read_settings();
         if (done) done = co_await check_need_for_archive();
-        if (!done) co_return fail(done.error());
-        // Each takes some logins, and until all are over nothing streams.
-        auto chosen = choose_conninfo();
-        auto compared = compare_wal(site_, primary_, patience());
-        const auto both = co_await (std::move(chosen) && std::move(compared));
-        done = std::get<0>(both);
-        if (done && right_ && !request_.slot.empty()) done = co_await check_slot();
-        // A standby that catches up from the archive ends at a segment that the primary may have removed. It keeps its
-        // upstream, so the comparison is not needed.
-        const auto& same_history = std::get<1>(both);
-        const bool diverged = !same_history && same_history.error().code == ErrorCode::parted;
-        if (done && (diverged || !only_slot_is_lost_)) done = same_history;
+        if (done) done = co_await unless_lost(check_upstream());
         if (!done) co_return fail(done.error());
 
         if (!request_.slot.empty())
             done = co_await runner_.step("slot", "create replication slot " + request_.slot,
-                                         [this] { return provide_free_slot(); });
+                                         [this] { return unless_lost(provide_free_slot()); });
         if (done) done = co_await point_without_archive();
         if (done && request_.former && !request_.slot.empty())
             done = co_await runner_.attempt("drop_own_slot", "drop its slot on the previous upstream",
@@ -69,6 +57,40 @@ class Follow {
 
   private:
     milliseconds patience() const { return request_.relays ? site_.follow_check_after : 0ms; }
+
+    // A dead host ends no wait before its timeout, and until then this node could give no promise. `work` is cancelled,
+    // so it must not change the local server.
+    template <class T>
+    asio::awaitable<Result<T>> unless_lost(asio::awaitable<Result<T>> work) {
+        using namespace asio::experimental::awaitable_operators;
+        if (!request_.is_lost) co_return co_await std::move(work);
+
+        auto lost = wait_until_lost();
+        auto first = co_await (std::move(work) || std::move(lost));
+        if (first.index() == 0) co_return std::get<0>(std::move(first));
+        co_return fail(ErrorCode::interrupted, primary_.called() + " has stopped answering");
+    }
+
+    asio::awaitable<void> wait_until_lost() const {
+        while (!request_.is_lost()) co_await pause_for(100ms);
+    }
+
+    // Whether the upstream admits this standby, and has the WAL that it needs.
+    Done check_upstream() {
+        using namespace asio::experimental::awaitable_operators;
+        // Each takes some logins, and until all are over nothing streams.
+        auto chosen = choose_conninfo();
+        auto compared = compare_wal(site_, primary_, patience());
+        const auto both = co_await (std::move(chosen) && std::move(compared));
+        auto done = std::get<0>(both);
+        if (done && right_ && !request_.slot.empty()) done = co_await check_slot();
+        // A standby that catches up from the archive ends at a segment that the primary may have removed. It keeps its
+        // upstream, so the comparison is not needed.
+        const auto& same_history = std::get<1>(both);
+        const bool diverged = !same_history && same_history.error().code == ErrorCode::parted;
+        if (done && (diverged || !only_slot_is_lost_)) done = same_history;
+        co_return done;
+    }
 
     // After a power loss of this host or an outage of its link, its old walsender holds the slot until the connection
     // times out. It is older than the local server, or that has no upstream any more. Ages are compared, because the
@@ -271,7 +293,7 @@ class Follow {
                            [this] { return load(request_.slot); });
         if (!walreceiver_.empty() && !right_)
             steps.emplace_back("prove_streaming", "verify that it streams from " + primary_.called(),
-                               [this] { return verify_streaming(); });
+                               [this] { return unless_lost(verify_streaming()); });
         return steps;
     }
 
@@ -280,7 +302,8 @@ class Follow {
         changed_ = true;
         const auto ended = co_await end_stream(site_, local_);
         if (!ended) co_return fail(ended.error());
-        co_return with_detail(co_await compare_wal(site_, primary_, patience()), "its WAL is a part of the primary's");
+        const auto compared = co_await unless_lost(compare_wal(site_, primary_, patience()));
+        co_return with_detail(compared, "its WAL is a part of the primary's");
     }
 
     Detail set_all(const Conninfo& conninfo, const std::string& slot) {

@@ -89,6 +89,7 @@ struct FollowRequest {
     std::optional<Conninfo> former{};       // where the standby streamed from: its slot there is dropped
     bool slot_exists = false;               // the last probe of `to` showed `slot`
     milliseconds round_trip{0};             // to `to`, at most
+    std::function<bool()> is_lost{};  // `to` has stopped answering, so follow() is interrupted; empty: only by timeouts
 };
 // Points the local standby at the primary. Settings of the present primary_conninfo other than host and port stay. Its
 // slot is made first where it is missing or lost.
