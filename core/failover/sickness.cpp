@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "failover/agent_reports.hpp"
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/manual_checks.hpp"
@@ -64,6 +65,35 @@ const Observation* healthier_standby(const DecisionContext& context) {
     return found == view.nodes.end() ? nullptr : &*found;
 }
 
+// Its agent has ended a stream that delivered nothing, and has failed to start another one.
+bool is_stranded(const Observation& standby, const DecisionContext& context) {
+    const auto alerts = host_alerts_of(standby, context.view);
+    return standby.detached && standby.timeline == context.local.timeline &&
+           std::ranges::count(alerts, AlertCode::operation_failed, &Alert::code) > 0;
+}
+
+// The primary keeps its lease, but can commit nothing because its WAL does not arrive, as behind an MTU black hole.
+// Returns a successor if the stranded standbys are enough to elect it and to confirm its commits.
+const Observation* stranded_successor(const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const bool is_overdue = state.unsynced_since && view.at >= *state.unsynced_since + policy.sick_after;
+    if (!state.by_promises || !is_overdue || policy.mode == FailoverMode::manual) return nullptr;
+
+    std::int64_t stranded = 0;
+    const Observation* successor = nullptr;
+    for (const auto& node : view.nodes) {
+        if (!is_stranded(node, context)) continue;
+        ++stranded;
+
+        auto objections = against_switchover(view, state, policy, node.node);
+        std::erase_if(objections, [](const Reason& reason) { return reason.rule == Rule::not_streaming; });
+        const bool is_healthy = word_of(node.node, view, policy).value_or(Word{}).sick == Sickness::none;
+        if (successor == nullptr && is_healthy && objections.empty()) successor = &node;
+    }
+    const auto needed = std::max<std::int64_t>(promises_needed(view, state, policy), policy.synchronous_standbys() + 1);
+    return stranded >= needed ? successor : nullptr;
+}
+
 // Where packets are lost, the election may have missed a healthy standby whose probe failed. And the standbys of a
 // former primary need time to stream its last WAL.
 bool may_overlook_candidate(const DecisionContext& context) {
@@ -94,6 +124,12 @@ bool is_unfit(const View& view, const State& state) {
 
 bool gives_way_as_sick(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
+    if (const auto* successor = stranded_successor(context)) {
+        context.say(Rule::primary_sick, local.node, {{"why", std::string{"wal_not_delivered"}}});
+        context.act(ActionKind::give_way, successor->node);
+        return true;
+    }
+
     if (!state.sick_since || serving.size() != 1) return false;
     const Facts why{{"why", std::string(name_of(sickness(view, state)))}};
     if (const auto until = *state.sick_since + policy.sick_after; view.at < until)

@@ -31,6 +31,8 @@ class Network:
         self.loss = {}      # host: percent of packets that its link drops
         self.cut_off = set()
         self.dropped_ports = set()  # (host, its TCP port)
+        self.mtu = 1500             # of the hosts that are added from now on
+        self.black_holes = {}       # host: the size of the largest packet that it can send
 
     def create(self):
         self.folder.mkdir()
@@ -81,6 +83,11 @@ class Network:
         self.dropped_ports.add((host, port))
         self._load_rules()
 
+    def drop_large_packets(self, host, largest):
+        """Silently, as a switch does whose MTU is lower than the hosts'. None ends that."""
+        self.black_holes[host] = largest
+        self._load_rules()
+
     def remove(self):
         for host in list(self.delayers):
             self._end_delay(host)
@@ -108,6 +115,8 @@ class Network:
         for host, port in self.dropped_ports:
             rules += [f"add rule bridge faults links iifname link{host} tcp sport {port} drop",
                       f"add rule bridge faults links oifname link{host} tcp dport {port} drop"]
+        rules += [f"add rule bridge faults links iifname link{host} ip length > {largest} drop"
+                  for host, largest in self.black_holes.items() if largest]
         run(*self._enter(self.hub), "nft", "-f", "-", stdin="\n".join(rules) + "\n").expect(0)
 
     def _bridge_of(self, host):
@@ -117,11 +126,11 @@ class Network:
         name = self.namespace(host)
         self._add_namespace(name)
         self._ip(self.hub, f"link add link{host} type veth peer name eth0 address {_mac(host)} netns {name}",
-                 f"link set link{host} master {self._bridge_of(host)} up")
+                 f"link set link{host} mtu {self.mtu} master {self._bridge_of(host)} up")
         # With static ARP entries a dead host stays silent, as it does behind a router.
         neighbours = [f"neighbour add {SUBNET}.{other} lladdr {_mac(other)} dev eth0 nud permanent"
                       for other in [*range(1, MOST_HOSTS + 1), CLIENT] if other != host]
-        self._ip(name, f"address add {SUBNET}.{host}/24 dev eth0", "link set eth0 up", *neighbours)
+        self._ip(name, f"address add {SUBNET}.{host}/24 dev eth0", f"link set eth0 mtu {self.mtu} up", *neighbours)
 
     def _begin_delay(self, host, milliseconds):
         """With wirefilter between two tap devices, because not every kernel has netem."""

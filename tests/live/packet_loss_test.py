@@ -7,9 +7,12 @@ from waiting import until
 from workload import wait_ready
 
 
-class PacketLoss(Scenario):
+class BadLink(Scenario):
+    mtu = 1500
+
     def make_cluster(self):
         cluster = NetworkCluster()
+        cluster.network.mtu = self.mtu
         cluster.set_up()
         return cluster
 
@@ -32,6 +35,8 @@ class PacketLoss(Scenario):
         self.assertEqual(self.clients.lost(primary), [])
         self.assertEqual(overlap(self.clients.rows), 0)
 
+
+class PacketLoss(BadLink):
     def test_the_primary_dies_while_a_standby_loses_packets(self):
         """Then each standby loses packets to all other voters. Waiting for a healthier one would take 67 s."""
         self.cluster.network.set_loss(25, self.standbys[0].number)
@@ -46,6 +51,39 @@ class PacketLoss(Scenario):
     def test_the_primary_is_replaced(self):
         self.cluster.network.set_loss(20, self.primary.number)
         self.wait_for_commit_on_standby(120)
+        self.assert_nothing_lost()
+
+
+class BlackHole(BadLink):
+    """The primary's largest packets are dropped. Probes and votes get through, but a burst of WAL does not."""
+    mtu = 9000
+
+    def setUp(self):
+        super().setUp()
+        self.cluster.network.drop_large_packets(self.primary.number, 8500)
+        self.addCleanup(self.cluster.network.drop_large_packets, self.primary.number, None)
+        self.primary.sql("SET synchronous_commit = local;"
+                         "SELECT pg_logical_emit_message(true, '', repeat('x', 300000))")
+
+    def assert_nothing_lost(self):
+        self.cluster.network.drop_large_packets(self.primary.number, None)
+        super().assert_nothing_lost()
+
+    def test_the_primary_steps_down(self):
+        self.wait_for_commit_on_standby(120)
+        self.assertIn("wal_not_delivered", self.primary.log())
+        self.assert_nothing_lost()
+
+    def test_the_primary_dies_while_its_standbys_wait_for_its_wal(self):
+        for node in self.standbys:
+            until("it tries to follow again", lambda: 'action="follow" step="begins"' in node.log())
+        self.cluster.power_off(self.primary)
+
+        self.wait_for_commit_on_standby(120)
+        for node in self.standbys:
+            self.assertTrue("has stopped answering" in node.log(), f"{node.name} waited for a timeout")
+
+        self.cluster.power_on(self.primary)
         self.assert_nothing_lost()
 
 

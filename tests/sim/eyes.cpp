@@ -45,8 +45,9 @@ void Agent::probe(std::size_t target) {
     const auto asked = now();
     const int to = static_cast<int>(target);
     const auto seen = std::make_shared<Observation>();
-    const auto remark =
-        failover::with_unreachable_witnesses(failover::with_protocol_version(failover_->remark()), view_);
+    auto remark = failover::with_unreachable_witnesses(failover::with_protocol_version(failover_->remark()), view_);
+    if (!failover_->failures().empty())
+        remark = failover::with_host_alerts(remark, {{AlertCode::operation_failed, Severity::warning, {}, {}}}, view_);
     call(
         to,
         [this, to, seen, remark](Server& server) {

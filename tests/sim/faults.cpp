@@ -91,6 +91,7 @@ void World::strike(const Fault& fault) {
     switch (fault.kind) {
         case FaultKind::slow: flag(&Host::slow_link); break;
         case FaultKind::lose_packets: flag(&Host::lossy_link); break;
+        case FaultKind::black_hole: flag(&Host::drops_wal); break;
         case FaultKind::jump_clock: host(node).clock.wall += (fault.other % 2 == 0 ? 1 : -1) * fault.lasts * 100; break;
         case FaultKind::crowd: flag(&Host::crowded); break;
         case FaultKind::disk_full: flag(&Host::disk_full); break;

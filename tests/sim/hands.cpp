@@ -89,7 +89,7 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                 const auto n = server.wal.size();
                 const bool same = n <= source.wal.size() && n >= source.oldest_kept &&
                                   (n == 0 || server.wal[n - 1] == source.wal[n - 1]);
-                if (!world_.may_connect(node_, to)) return done(&failed);
+                if (!world_.may_connect(node_, to) || world_.host(to).drops_wal) return done(&failed);
                 // A source that is down has failed before the comparison.
                 if (compares && !same) return done(source.state == ServerState::up ? &parted : &failed);
                 world_.server(to).slots[static_cast<std::size_t>(node_)] = true;

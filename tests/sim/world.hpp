@@ -67,7 +67,7 @@ struct Host {
     bool disk_full = false, disk_stuck = false;
     bool checkpointer_stalls = false;
     Time blind_at{-1h};  // when nobody could tell last what server runs there
-    bool lossy_link = false;
+    bool lossy_link = false, drops_wal = false;
     bool slow_link = false, crowded = false, forged = false;  // crowded: no slot is left, not even for replication
     Time promoted_late_at{-1h};  // when it was decided on a promotion that began only after the old primary's patience
     Time disk_takes{2ms};

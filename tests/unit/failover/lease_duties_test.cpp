@@ -359,6 +359,68 @@ TEST_F(UnhealthyLeaseHolder, BlamesItsNetworkIfAnyLossyVoterStillAnswers) {
     EXPECT_EQ(sickness(view, state), Sickness::packets_lost);
 }
 
+// The WAL of the primary b has not reached its standbys for timing.sick_after.
+struct StrandedStandbys : FencingDuty {
+    StrandedStandbys() {
+        use_strict_sync();
+        state.by_promises = true;
+        state.unsynced_since = start - policy.sick_after;
+        strand(a());
+        strand(c());
+    }
+    void strand(Observation& node, Sickness sick = Sickness::none) {
+        node.detached = true;
+        b().sessions->push_back(agent_session(node.node));
+        Word status;
+        status.sick = sick;
+        reports(node.node.str(), status);
+        b().rules[agent_session(node.node)] += " alert=operation_failed";
+    }
+    std::string successor() { return apply(gives_way_as_sick) ? decision.actions.at(0).node->str() : ""; }
+};
+
+TEST_F(StrandedStandbys, ReplaceThePrimaryAfterTheGracePeriod) {
+    EXPECT_EQ(successor(), "a");
+    EXPECT_TRUE(gives(Rule::primary_sick));
+    *state.unsynced_since += 1ms;
+    EXPECT_EQ(successor(), "");
+    state.unsynced_since.reset();
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StrandedStandbys, NeedAutomaticFailoverByPromises) {
+    policy.mode = FailoverMode::manual;
+    EXPECT_EQ(successor(), "");
+    policy.mode = FailoverMode::automatic;
+    state.by_promises = false;
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StrandedStandbys, MustAllHaveFailedToFollowOnThisTimeline) {
+    c().detached = false;
+    EXPECT_EQ(successor(), "");
+
+    strand(c());
+    reports("c", {});
+    EXPECT_EQ(successor(), "");
+
+    strand(c());
+    c().timeline = Timeline{2};
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StrandedStandbys, MustBeAbleToCommitWithoutThePrimary) {
+    policy.sync_count = 2;
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StrandedStandbys, OfferOnlyAHealthyAndPromotableSuccessor) {
+    strand(a(), Sickness::gave_way);
+    EXPECT_EQ(successor(), "c");
+    policy.nodes[2].nofailover = true;
+    EXPECT_EQ(successor(), "");
+}
+
 // The host of the primary a is lost, and the link of b loses packets.
 struct LossyStandby : LeaseHolder {
     LossyStandby() {
