@@ -358,6 +358,9 @@ asio::awaitable<void> Agent::watch() {
             around_.log.say(node::Level::error, "lease", started.error().what, {{"hint", started.error().hint}});
             co_return stop();
         }
+    // On a slow network, inherited votes would run out if these logins had to wait for the first probes.
+    if (lease_executor_ && !around_.inherited.votes.empty()) lease_executor_->warm_up(*config_.local);
+
     scans_ = {around_.clock.now(), config_.policy.scan_period};
     // Without a complete status message in its first probes, this agent would pass for one of an earlier release.
     if (options_.for_real()) observer_.prober().say(status_message());
