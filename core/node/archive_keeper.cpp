@@ -39,9 +39,7 @@ void ArchiveKeeper::observe(const failover::Turn& turn, const Policy& policy) {
     work_ = Work::none;
 
     may_be_restricted_ = may_be_restricted_ || turn.state.operation;
-    // A call that hangs when the election ends forces a restart, during which the new primary lacks this vote.
-    const bool has_voted = serving.empty() && local != nullptr && local->vote && local->vote->holder;
-    if (turn.state.operation || is_candidate || has_voted || !idle_since_) idle_since_ = view.at;
+    if (turn.state.operation || is_candidate || !idle_since_) idle_since_ = view.at;
     if (turn.state.operation || local == nullptr || local->reach != Reach::accepting) return;
 
     if (is_candidate) {
