@@ -4,6 +4,7 @@
 #include <boost/asio/this_coro.hpp>
 
 #include "failover/promises.hpp"
+#include "server/server_connection.hpp"
 #include "server/slow_archive.hpp"
 
 namespace pgcm::node {
