@@ -92,7 +92,8 @@ void Agent::begin_work(asio::awaitable<void> work, std::optional<Action> action)
         poolers_.resume_with_next_primary();
         if (operation_lock_) operation_lock_->unlock();  // what was abandoned did not come so far
         if (bug && !stopping_ && !abandoned_) std::rethrow_exception(bug);
-        const Error interrupted{ErrorCode::interrupted, "interrupted by a fence", {}};
+        const auto* cause = abandoned_ ? "interrupted by a fence" : "the agent is stopping";
+        const Error interrupted{ErrorCode::interrupted, cause, {}};
         auto ended = std::exchange(ended_, std::nullopt);
         if (action && !ended) ended = failover::ActionEnded{*action, interrupted};
         // The next action may begin at once: only when this coroutine has left the cancellation signal.
