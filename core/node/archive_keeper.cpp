@@ -40,8 +40,15 @@ void ArchiveKeeper::observe(const failover::Turn& turn, const Policy& policy) {
     work_ = Work::none;
 
     may_be_restricted_ = may_be_restricted_ || turn.state.operation;
-    if (turn.state.operation || is_candidate || !idle_since_) idle_since_ = view.at;
+    // A call that hangs when the election ends forces a restart, during which the new primary lacks this vote.
+    const bool has_voted = serving.empty() && local != nullptr && local->vote && local->vote->holder;
+    if (turn.state.operation || is_candidate || has_voted || !idle_since_) idle_since_ = view.at;
     if (turn.state.operation || local == nullptr || local->reach != Reach::accepting) return;
+
+    if (is_position_hidden(*local, view.at) && serving.empty()) {
+        work_ = Work::suspend;
+        return;
+    }
 
     if (is_candidate) {
         // The target of a switchover has no time to spare before its promotion, which limits the archive itself.
@@ -49,11 +56,6 @@ void ArchiveKeeper::observe(const failover::Turn& turn, const Policy& policy) {
             return node.switchover && node.switchover->to == local->node && stands(*node.switchover, view);
         });
         if (local->role == Role::standby && !is_handed_over && limited_for_ != primary_lost_at_) work_ = Work::limit;
-        return;
-    }
-
-    if (is_position_hidden(*local, view.at) && serving.empty()) {
-        work_ = Work::suspend;
         return;
     }
 
@@ -100,6 +102,7 @@ boost::asio::awaitable<void> ArchiveKeeper::work(server::Site site, Log& log) {
         if (!suspended || !*suspended) co_return;
 
         idle_since_ = replay_moved_at_;
+        limited_for_ = primary_lost_at_;  // limited calls would hide the position again; the promotion allows them
         log.say(Level::info, "operation", "restore_command is suspended, so that an election sees the end of the WAL");
         co_return;
     }

@@ -68,6 +68,11 @@ class RemoteAfterAPowerLoss(ArchiveScenario):
         self.wait_for_commit(90)
 
 
+class RemoteAfterAPowerLossWithoutStrict(RemoteAfterAPowerLoss):
+    """The candidate holds its locks for seconds before its promotion, and its position must stay known."""
+    durability = "relaxed"
+
+
 class HangingAtTheStart(ArchiveScenario):
     def test_restarted_standby_acknowledges_commits_alone(self):
         self.set_restore_command("sleep 500")
@@ -202,4 +207,4 @@ class LaggingStandby(Scenario):
 
 
 if __name__ == "__main__":
-    main()
+    main(1500)
