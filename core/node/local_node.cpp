@@ -223,7 +223,9 @@ class LocalExecutor final : public ActionExecutor {
             if (survey->restore_command) {
                 server::FollowRequest again{to, reach(to), local_node_.own_slot(), local_node_.peer_slots(false),
                                             false};
-                co_return told(co_await server::follow(site, std::move(again)));
+                if (is_lost) again.is_lost = std::bind_front(is_lost, to);
+                const auto followed = co_await server::follow(site, std::move(again));
+                if (followed || followed.error().code != ErrorCode::parted) co_return told(followed);
             }
         }
         const auto* local = view.find(site.node);

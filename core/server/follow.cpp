@@ -7,6 +7,7 @@
 #include "server/operation_runner.hpp"
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/target_timeline.hpp"
+#include "server/removed_wal.hpp"
 #include "server/replay_progress.hpp"
 #include "server/restore_wrapper.hpp"
 #include "server/slow_archive.hpp"
@@ -38,7 +39,7 @@ class Follow {
         if (done) done = co_await retarget_timeline(site_, runner_, local_, primary_);
         if (done) done = co_await read_settings();
         if (done) done = co_await check_need_for_archive();
-        if (done) done = co_await unless_lost(check_upstream());
+        if (done) done = co_await check_or_catch_up();
         if (!done) co_return fail(done.error());
 
         if (!request_.slot.empty())
@@ -90,6 +91,29 @@ class Follow {
         const bool diverged = !same_history && same_history.error().code == ErrorCode::parted;
         if (done && (diverged || !only_slot_is_lost_)) done = same_history;
         co_return done;
+    }
+
+    // If the check fails because the primary has removed WAL, it is repeated once the archive has closed the gap.
+    Done check_or_catch_up() {
+        const auto checked = co_await unless_lost(check_upstream());
+        if (checked || site_.dry_run || request_.of_candidate || settings_["restore_command"].empty())
+            co_return checked;
+        if (checked.error().code == ErrorCode::parted || checked.error().code == ErrorCode::interrupted)
+            co_return checked;
+        const auto is_removed = co_await unless_lost(is_last_wal_removed());
+        if (!is_removed.value_or(false)) co_return checked;
+
+        if (const auto resumed = co_await resume(); !resumed) co_return fail(resumed.error());
+        const auto caught_up = co_await unless_lost(catch_up_from_archive(site_, local_, primary_));
+        if (!caught_up) co_return fail(caught_up.error());
+        if (!*caught_up) co_return checked;
+
+        needs_archive_ = false;
+        co_return co_await unless_lost(check_upstream());
+    }
+
+    asio::awaitable<Result<bool>> is_last_wal_removed() {
+        co_return co_await lacks_last_segment(site_, local_, primary_);
     }
 
     // After a power loss of this host or an outage of its link, its old walsender holds the slot until the connection
@@ -191,7 +215,7 @@ class Follow {
     // Before the comparison of WAL, which fails until the archive has closed the gap.
     Done check_need_for_archive() {
         if (settings_["restore_command"].empty()) co_return Result<void>{};
-        const bool upstream_suffices = co_await upstream_has_next_segment();
+        const bool upstream_suffices = co_await has_next_segment(site_, local_, primary_);
         needs_archive_ = !upstream_suffices;
         if (!needs_archive_ || !parse_wrapper(settings_["restore_command"])) co_return Result<void>{};
         co_return co_await runner_.attempt("resume_archive", "resume restore_command", [this] { return resume(); });
@@ -225,20 +249,6 @@ class Follow {
         co_return *resumed ? "resumed" : "it was not restricted";
     }
 
-    // Whether the upstream still has the WAL segment that the standby needs next.
-    asio::awaitable<bool> upstream_has_next_segment() {
-        const auto state = co_await read_replay_state(site_, local_);
-        if (!state) co_return false;
-        const auto next = std::max(state->replayed, state->received);
-        // The last 16 digits of a segment's name are the high half of the LSN and the number of the segment within it.
-        std::string sql = fmt::format(
-            "SELECT FROM pg_ls_waldir(), pg_control_init() WHERE substr(name, 9) ="
-            " '{:08X}' || upper(lpad(to_hex({} / bytes_per_wal_segment), 8, '0'))",
-            next.value >> 32U, next.value & 0xFFFF'FFFFU);
-        const auto found = co_await primary_.ask(std::move(sql));
-        co_return found && !found->rows.empty();
-    }
-
     // While WAL is missing, an invalidated slot is kept: it shows the others why the standby does not stream. Once the
     // archive has closed the gap it must be recreated, because PostgreSQL 18 refuses to stream from it.
     Done check_slot() {
@@ -248,7 +258,7 @@ class Follow {
                                                     " AND pg_catalog.to_jsonb(s) ->> 'wal_status' = 'lost'");
         if (!lost) co_return fail(lost.error());
         if (lost->rows.empty()) co_return Result<void>{};
-        only_slot_is_lost_ = co_await upstream_has_next_segment();
+        only_slot_is_lost_ = co_await has_next_segment(site_, local_, primary_);
         if (only_slot_is_lost_) co_return Result<void>{};
         // For a moment a walreceiver says "streaming" before it learns that there is nothing for it.
         const auto streams =
