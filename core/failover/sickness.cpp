@@ -1,6 +1,7 @@
 #include "failover/sickness.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include "failover/agent_reports.hpp"
 #include "failover/decide.hpp"
@@ -72,6 +73,18 @@ bool is_stranded(const Observation& standby, const DecisionContext& context) {
            std::ranges::count(alerts, AlertCode::operation_failed, &Alert::code) > 0;
 }
 
+// A stranded standby cannot catch up, so it may lag by as much as in a failover.
+bool could_take_over(const Observation& standby, const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    auto objections = against_switchover(view, state, policy, standby.node);
+    std::erase_if(objections, [](const Reason& reason) {
+        constexpr std::array caused_by_lag{Rule::not_streaming, Rule::target_lags, Rule::slots_behind};
+        return std::ranges::count(caused_by_lag, reason.rule) > 0;
+    });
+    const auto lag = bytes_between(position(standby).value_or(Lsn{}), local.written.value_or(Lsn{}));
+    return objections.empty() && lag <= policy.max_lag_bytes.value_or(lag);
+}
+
 // The primary keeps its lease, but can commit nothing because its WAL does not arrive, as behind an MTU black hole.
 // Returns a successor if the stranded standbys are enough to elect it and to confirm its commits.
 const Observation* stranded_successor(const DecisionContext& context) {
@@ -85,10 +98,8 @@ const Observation* stranded_successor(const DecisionContext& context) {
         if (!is_stranded(node, context)) continue;
         ++stranded;
 
-        auto objections = against_switchover(view, state, policy, node.node);
-        std::erase_if(objections, [](const Reason& reason) { return reason.rule == Rule::not_streaming; });
         const bool is_healthy = word_of(node.node, view, policy).value_or(Word{}).sick == Sickness::none;
-        if (successor == nullptr && is_healthy && objections.empty()) successor = &node;
+        if (successor == nullptr && is_healthy && could_take_over(node, context)) successor = &node;
     }
     const auto needed = std::max<std::int64_t>(promises_needed(view, state, policy), policy.synchronous_standbys() + 1);
     return stranded >= needed ? successor : nullptr;

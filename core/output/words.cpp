@@ -293,8 +293,8 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "(sync.strict) or exist on one node only"},
     {AlertCode::commits_wait,
      "a commit on {node|the primary} waits for a synchronous standby[, for {wait_ms} now][, synchronous_standby_names "
-     "is {names:q}][, application names: {applications}]; start those standbys, or accept unreplicated commits with "
-     "`pgcm config set sync.strict=false`"},
+     "is {names:q}][, application names: {applications}]; start those standbys or see their logs, or accept "
+     "unreplicated commits with `pgcm config set sync.strict=false`"},
     {AlertCode::writes_refused,
      "{node|the primary} refuses writes, because its default_transaction_read_only is on; turn it off by ALTER SYSTEM "
      "RESET and pg_reload_conf(), or where the configuration file or the role sets it"},

@@ -70,6 +70,8 @@ class BlackHole(BadLink):
         super().assert_nothing_lost()
 
     def test_the_primary_steps_down(self):
+        """Its standbys lag by more than a switchover accepts, and can never catch up."""
+        self.primary.sql("SELECT pg_logical_emit_message(false, '', repeat('x', 40000000))", 60)
         self.wait_for_commit_on_standby(120)
         self.assertIn("wal_not_delivered", self.primary.log())
         self.assert_nothing_lost()

@@ -76,6 +76,8 @@ Observation observe(World& world, Server& server, int number) {
     if (server.primary) {
         seen.role = Role::primary;
         seen.written = lsn_of(server.position());
+        constexpr std::uint64_t uncommitted_load = 40'000'000;  // piles up behind a black hole
+        if (world.host(number).drops_wal) seen.written->value += uncommitted_load;
         seen.history = server.history;
         if (world.setting.adaptive) seen.commit_wait = world.commit_wait(number);
         return seen;

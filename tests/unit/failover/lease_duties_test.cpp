@@ -388,6 +388,16 @@ TEST_F(StrandedStandbys, ReplaceThePrimaryAfterTheGracePeriod) {
     EXPECT_EQ(successor(), "");
 }
 
+TEST_F(StrandedStandbys, MayLagAsMuchAsInAFailover) {
+    constexpr std::uint64_t lag = 1'000'000'000;
+    b().written = Lsn{position(a()).value_or(Lsn{}).value + lag};
+    EXPECT_EQ(successor(), "a");
+    policy.max_lag_bytes = lag;
+    EXPECT_EQ(successor(), "a");
+    policy.max_lag_bytes = lag - 1;
+    EXPECT_EQ(successor(), "");
+}
+
 TEST_F(StrandedStandbys, NeedAutomaticFailoverByPromises) {
     policy.mode = FailoverMode::manual;
     EXPECT_EQ(successor(), "");
