@@ -45,11 +45,13 @@ asio::awaitable<void> probe_with_membership(CurrentCluster& current, const Clock
     const auto executor = co_await asio::this_coro::executor;
     const auto written = current.config;
     monitor::Observer observer(executor, written, clock);
+    const auto began = clock.now();
     co_await observer.prober().look_once(with_inventory);
+    const auto first_probe = clock.now() - began;
 
     auto stored = co_await load_newer_membership(written, observer.view(), observer.prober());
     if (!stored) {
-        co_await observer.confirm(with_inventory, clock.now() + 1s);
+        co_await observer.confirm(with_inventory, clock.now() + 1s, first_probe);
         current.view = observer.view();
         co_return;
     }

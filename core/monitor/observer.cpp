@@ -208,19 +208,26 @@ Observer::Observer(asio::any_io_executor executor, const config::Config& config,
 }
 
 asio::awaitable<void> Observer::look(bool with_inventory) {
-    const auto until = clock_.now() + 1s;
+    const auto began = clock_.now();
     co_await prober_.look_once(with_inventory);
-    co_await confirm(with_inventory, until);
+    co_await confirm(with_inventory, began + 1s, clock_.now() - began);
 }
 
-asio::awaitable<void> Observer::confirm(bool with_inventory, BootTime until) {
+asio::awaitable<void> Observer::confirm(bool with_inventory, BootTime until, nanoseconds first_probe) {
     while (clock_.now() < until &&
            std::ranges::count(prober_.nodes(config_.local), Reach::stalled, &Observation::reach) > 0)
         co_await prober_.look_once(with_inventory);
 
+    // An agent that reloads needs several logins in a row, each as slow as this command's. A node that does not answer
+    // makes that time meaningless, and the cluster is degraded anyway.
+    const auto nodes = prober_.nodes(config_.local);
+    const bool all_answer = std::ranges::count(nodes, Reach::accepting, &Observation::reach) == std::ssize(nodes);
+    constexpr nanoseconds shortest_reload = 300ms, longest_reload = 4s;
+    const auto reloaded_by = all_answer ? clock_.now() + std::clamp(6 * first_probe, shortest_reload, longest_reload)
+                                        : std::min<BootTime>(until, clock_.now() + shortest_reload);
+
     asio::steady_timer pause(co_await asio::this_coro::executor);
-    for (int retries = 0; retries < 3 && clock_.now() < until; ++retries) {
-        if (!sees_all_ || !may_be_reloading(view(), config_.policy)) break;
+    while (clock_.now() < reloaded_by && sees_all_ && may_be_reloading(view(), config_.policy)) {
         pause.expires_after(100ms);
         co_await pause.async_wait(asio::use_awaitable);
         co_await prober_.look_once(false);

@@ -80,8 +80,9 @@ class Observer {
     // For a command: all nodes once, and again while one is late, up to a second in all. Agents may have shorter
     // deadlines, but a person who gets the answer "there is no primary" from a busy server is misled.
     asio::awaitable<void> look(bool with_inventory);
-    // The part of look() that follows the first probe.
-    asio::awaitable<void> confirm(bool with_inventory, BootTime until);
+    // The part of look() that follows the first probe, which took `first_probe`. It also waits for an agent that may be
+    // reloading.
+    asio::awaitable<void> confirm(bool with_inventory, BootTime until, nanoseconds first_probe);
     Prober& prober() { return prober_; }
     const Prober& prober() const { return prober_; }
     postgres::Resolver& resolver() { return resolver_; }

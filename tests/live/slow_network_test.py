@@ -1,8 +1,11 @@
 #!/usr/bin/python3
 """With default settings, everything works at a round trip of 150 ms between the hosts, including init and join."""
+import signal
+
 from clients import Clients, overlap
 from network_cluster import NetworkCluster
 from scenario import Scenario, main
+from waiting import until
 from workload import wait_ready
 
 
@@ -38,6 +41,13 @@ class SlowNetwork(Scenario):
         self.assertGreater(max(loss["outage_ms"] for loss in status["guarantee"]["losses"]), 3000)
         for node in self.cluster:
             self.assertNotIn("pgcm recover", node.log(everything=True))
+
+    def test_status_waits_for_an_agent_that_reloads(self):
+        loaded = self.primary.log().count(" configuration: ")
+        self.primary.agent.send_signal(signal.SIGHUP)
+        until("the agent reloads", lambda: self.primary.log().count(" configuration: ") > loaded)
+        status = self.cluster.pgcm(self.primary, "status", "--json").json
+        self.assertEqual(status["verdict"], "healthy", status["alerts"])
 
     def test_switchover(self):
         standby = next(node for node in self.cluster if node is not self.primary)
