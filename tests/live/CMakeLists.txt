@@ -27,9 +27,12 @@ set(production applications bootstrap guarantee readiness second_primary setting
 pgcm_live_files(production ${production})
 pgcm_live_files(production state_directory NEEDS root)
 
-set(wal archive blocked_replay forked_segment slot_names slow_archive slow_rejoin stale_walsender standby_start
-    wal_consumers)
+set(wal blocked_replay forked_segment slot_names slow_rejoin stale_walsender standby_start wal_consumers)
 pgcm_live_files(wal ${wal})
+
+set(archive archive removed_wal slow_archive)
+pgcm_live_files(archive ${archive})
+set_tests_properties(live_slow_archive PROPERTIES TIMEOUT 1560)  # each case sets up a cluster
 
 set(liveness old_promises repair resume slot_copies stuck_server)
 pgcm_live_files(liveness ${liveness})
@@ -121,7 +124,7 @@ pgcm_fleets_test(from_patroni_site from_patroni Site NEEDS hosts)
 
 # init and join take the first free port, which may be that of another test's stopped server.
 foreach(name defaults etcd_failover bootstrap_schema state_directory own_files removal ${production} ${wal}
-    ${membership} ${liveness})
+    ${archive} ${membership} ${liveness})
     set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
 endforeach()
 

@@ -9,6 +9,7 @@ add_executable(sim main.cpp)
 target_link_libraries(sim PRIVATE sim_worlds)
 add_dependencies(tests_default sim)
 add_dependencies(tests_random sim)
+add_dependencies(tests_random_layouts sim)
 
 # The state machines of a major upgrade, on hosts that lose their workers and their power.
 pgcm_gtest_program(sim_upgrade upgrade/hosts.cpp upgrade/coordinator.cpp upgrade/participant.cpp upgrade/upgrade_test.cpp)
@@ -48,14 +49,14 @@ pgcm_sim_test(fresh_defaults random ${CMAKE_CURRENT_SOURCE_DIR}/fresh $<TARGET_F
 pgcm_sim_test(adopted_worlds random sim --adopted --worlds ${worlds})
 pgcm_sim_test(worlds_without_lease random sim --timers --worlds ${worlds})
 math(EXPR growing "${worlds} / 2")  # they are longer
-pgcm_sim_test(growing_worlds random sim --growing --worlds ${growing})
-pgcm_sim_test(witnessed_worlds random sim --witnessed --worlds ${growing})
-pgcm_sim_test(reconfigured_worlds random sim --reconfigured --worlds ${growing})
+pgcm_sim_test(growing_worlds random_layouts sim --growing --worlds ${growing})
+pgcm_sim_test(witnessed_worlds random_layouts sim --witnessed --worlds ${growing})
+pgcm_sim_test(reconfigured_worlds random_layouts sim --reconfigured --worlds ${growing})
 pgcm_sim_test(liveness_worlds random sim --liveness --worlds ${worlds})
 pgcm_sim_test(guaranteed_worlds random sim --guaranteed --worlds ${growing})
-pgcm_sim_test(adaptive_worlds random sim --adaptive --worlds ${worlds})
-pgcm_sim_test(etcd_worlds random sim --etcd --worlds ${worlds})
-pgcm_sim_test(maintained_worlds random sim --maintained --worlds ${growing})
+pgcm_sim_test(adaptive_worlds random_layouts sim --adaptive --worlds ${worlds})
+pgcm_sim_test(etcd_worlds random_layouts sim --etcd --worlds ${worlds})
+pgcm_sim_test(maintained_worlds random_layouts sim --maintained --worlds ${growing})
 
 # Ten hours with the default timings, and what every cluster must bear: nobody takes over.
 pgcm_sim_test(calm_hours random sim --calm --worlds ${hours})
