@@ -10,6 +10,9 @@
 #include "preflight/findings.hpp"
 
 namespace pgcm::agent {
+
+namespace asio = boost::asio;
+
 namespace {
 
 // No check competes with a failover, or sees a change that is half made.

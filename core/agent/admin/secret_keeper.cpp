@@ -11,6 +11,9 @@
 #include "postgres/witness_record.hpp"
 
 namespace pgcm::agent {
+
+namespace asio = boost::asio;
+
 namespace {
 
 constexpr milliseconds rotation_login_timeout = 5s;
