@@ -325,6 +325,16 @@ void give_promise(DecisionContext& context, const Promise& promise) {
     context.decision.promises = promise;
 }
 
+// Another agent may still rely on a probe that shows this node as a standby. If the new timeline reached its own server
+// through a cascade, that would win its election and become a second primary.
+bool announces_promotion(const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (state.operation == name_of(ActionKind::promote)) return true;
+
+    const bool has_taken_over = accepts_as(Role::primary, local) && state.led_since > BootTime{};
+    return has_taken_over && state.serving_since >= view.at - policy.scan_period - policy.probe_timeout;
+}
+
 }  // namespace
 
 void promise_without_data(DecisionContext& context) {
@@ -359,7 +369,7 @@ void say_word(DecisionContext& context) {
     auto& word = context.decision.says;
     word.sick = sickness(view, state);
     word.unelected = is_unelected(view, state, serving);
-    word.promoting = !context.under_lease() && state.operation == name_of(ActionKind::promote);
+    word.promoting = !context.under_lease() && announces_promotion(context);
     word.repairing = context.under_lease() && is_under_repair(view, state);
     word.no_majority = is_without_majority(view, state, policy);
     word.stalls = state.stalls;

@@ -32,6 +32,7 @@ at 10s ask b: end_pause b
     primary_healthy  b
     pause_ends       b  by alice
     sync_right       b  names ''
+  says promoting
 at 10s ask c: nothing
     paused  by alice, since 9s, why maintenance
 at 11s ask c: follow b

@@ -187,6 +187,28 @@ TEST_F(SecondPrimary, PromotionIsAnnouncedAndAwaited) {
     EXPECT_FALSE(after(1s).decision.says.promoting);
 }
 
+TEST_F(SecondPrimary, PromotionIsAnnouncedUntilEarlierProbesAreOutdated) {
+    begin_election();
+    promote(b());
+    EXPECT_TRUE(after(1s).decision.says.promoting);
+    EXPECT_TRUE(after(policy.scan_period + policy.probe_timeout).decision.says.promoting);
+    EXPECT_FALSE(after(1ms).decision.says.promoting);
+}
+
+TEST_F(SecondPrimary, LostPrimaryAnnouncesNoPromotion) {
+    begin_election();
+    promote(b());
+    after(1s);
+    stop(b());
+    EXPECT_FALSE(after(1ms).decision.says.promoting);
+}
+
+TEST_F(SecondPrimary, AgentThatFindsAPrimaryAnnouncesNoPromotion) {
+    state = {};
+    std::swap(a().role, b().role);
+    EXPECT_FALSE(after(1s).decision.says.promoting);
+}
+
 TEST_F(SecondPrimary, OrdinaryDivergenceIsNoConflict) {
     b().timeline.reset();
     state.parted_from = called("a");
