@@ -28,6 +28,8 @@ class Switchover(Scenario):
             self.assertIs(self.cluster.healthy(), new)
         print(f"    nobody could write for {done.json['outage_ms']} ms")
         self.assertEqual(writer.lost(new), [])
+        written = new.value("SELECT pg_current_wal_flush_lsn()")
+        until("the old primary has replayed that", lambda: old.value(f"SELECT pg_last_wal_replay_lsn() >= '{written}'"))
         self.assertEqual(writer.lost(old), [])
         self.assert_promoted_once(new, timeline)
         self.assertEqual([step["state"] for step in done.json["steps"]], ["done"] * 4)
