@@ -30,8 +30,9 @@ class SlowNetwork(Scenario):
 
     def test_commands_see_every_node(self):
         for node in self.cluster:
-            status = self.cluster.pgcm(node, "status", "--json").expect(0).json
-            self.assertEqual(status["primary"], self.primary.name)
+            status = self.cluster.pgcm(node, "status", "--json")
+            self.assertEqual(status.code, 0, status.json["alerts"])
+            self.assertEqual(status.json["primary"], self.primary.name)
         check = self.cluster.pgcm(self.primary, "config", "check", "--json").expect(0).json
         self.assertEqual([finding for finding in check["findings"] if finding["severity"] == "error"], [])
 
