@@ -17,6 +17,7 @@
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
 #include "server/data_directory/test_start.hpp"
+#include "server/lost_node.hpp"
 #include "server/synchronous_commit.hpp"
 
 namespace pgcm::node {
@@ -47,6 +48,7 @@ class LocalExecutor final : public ActionExecutor {
 
     asio::awaitable<Result<std::string>> perform(Action action, View view) override {
         auto site = local_node_.site(resolver_);
+        site.is_lost = is_lost;
         const bool starts = action.kind == ActionKind::start || action.kind == ActionKind::start_as_standby;
         if (!starts) before_restart_.clear();  // a later start has nothing to do with that restart
         switch (action.kind) {
@@ -67,7 +69,6 @@ class LocalExecutor final : public ActionExecutor {
             case ActionKind::follow: {
                 server::FollowRequest request{*action.node, reach(*action.node), local_node_.own_slot(),
                                               local_node_.peer_slots(false), false};
-                if (is_lost) request.is_lost = std::bind_front(is_lost, *action.node);
                 const auto* there = view.find(*action.node);
                 if (there != nullptr) {
                     request.slot_exists = std::ranges::count(there->idle_slots, request.slot) > 0;
@@ -223,7 +224,6 @@ class LocalExecutor final : public ActionExecutor {
             if (survey->restore_command) {
                 server::FollowRequest again{to, reach(to), local_node_.own_slot(), local_node_.peer_slots(false),
                                             false};
-                if (is_lost) again.is_lost = std::bind_front(is_lost, to);
                 const auto followed = co_await server::follow(site, std::move(again));
                 if (followed || followed.error().code != ErrorCode::parted) co_return told(followed);
             }
@@ -330,7 +330,8 @@ class LocalExecutor final : public ActionExecutor {
         auto ready = co_await check_next_start();
         if (ready && poolers != nullptr && serving.front()->node == site.node) ready = co_await poolers->pause();
         std::string answer = ready ? "" : postgres::declined_text(ready.error());
-        const auto kept = co_await server::keep_role_setting(primary, postgres::rebuild_setting, std::move(answer));
+        auto answering = server::keep_role_setting(primary, postgres::rebuild_setting, std::move(answer));
+        const auto kept = co_await server::unless_lost(site, serving.front()->node, std::move(answering));
         if (!kept) co_return fail(kept.error());
         if (!ready) co_return "declined: " + ready.error().what;
         primary.session().close();

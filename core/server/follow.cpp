@@ -4,6 +4,7 @@
 #include <boost/asio/this_coro.hpp>
 
 #include "server/alter_system.hpp"
+#include "server/lost_node.hpp"
 #include "server/operation_runner.hpp"
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/target_timeline.hpp"
@@ -36,7 +37,7 @@ class Follow {
 
     asio::awaitable<Result<OperationReport>> run() {
         auto done = co_await unless_lost(check());
-        if (done) done = co_await retarget_timeline(site_, runner_, local_, primary_);
+        if (done) done = co_await retarget_timeline(site_, runner_, local_, request_.to, primary_);
         if (done) done = co_await read_settings();
         if (done) done = co_await check_need_for_archive();
         if (done) done = co_await check_or_catch_up();
@@ -59,21 +60,9 @@ class Follow {
   private:
     milliseconds patience() const { return request_.relays ? site_.follow_check_after : 0ms; }
 
-    // A dead host ends no wait before its timeout, and until then this node could give no promise. `work` is cancelled,
-    // so it must not change the local server.
     template <class T>
     asio::awaitable<Result<T>> unless_lost(asio::awaitable<Result<T>> work) {
-        using namespace asio::experimental::awaitable_operators;
-        if (!request_.is_lost) co_return co_await std::move(work);
-
-        auto lost = wait_until_lost();
-        auto first = co_await (std::move(work) || std::move(lost));
-        if (first.index() == 0) co_return std::get<0>(std::move(first));
-        co_return fail(ErrorCode::interrupted, primary_.called() + " has stopped answering");
-    }
-
-    asio::awaitable<void> wait_until_lost() const {
-        while (!request_.is_lost()) co_await pause_for(100ms);
+        return server::unless_lost(site_, request_.to, std::move(work));
     }
 
     // Whether the upstream admits this standby, and has the WAL that it needs.
@@ -212,11 +201,16 @@ class Follow {
         co_return Result<void>{};
     }
 
+    asio::awaitable<Result<bool>> has_upstream_next_segment() {
+        co_return co_await has_next_segment(site_, local_, primary_);
+    }
+
     // Before the comparison of WAL, which fails until the archive has closed the gap.
     Done check_need_for_archive() {
         if (settings_["restore_command"].empty()) co_return Result<void>{};
-        const bool upstream_suffices = co_await has_next_segment(site_, local_, primary_);
-        needs_archive_ = !upstream_suffices;
+        const auto upstream_suffices = co_await unless_lost(has_upstream_next_segment());
+        if (!upstream_suffices) co_return fail(upstream_suffices.error());
+        needs_archive_ = !*upstream_suffices;
         if (!needs_archive_ || !parse_wrapper(settings_["restore_command"])) co_return Result<void>{};
         co_return co_await runner_.attempt("resume_archive", "resume restore_command", [this] { return resume(); });
     }
@@ -473,7 +467,7 @@ Detail switch_stream(Site& site, ServerConnection& local, const FollowRequest& r
 Detail turn(Site& site, ServerConnection& local, ServerConnection& candidate, const FollowRequest& request) {
     using namespace asio::experimental::awaitable_operators;
     bool slot_provided = false;
-    auto provided = provide_missing_slot(candidate, request, slot_provided);
+    auto provided = unless_lost(site, request.to, provide_missing_slot(candidate, request, slot_provided));
     auto switched = switch_stream(site, local, request, slot_provided);
     const auto both = co_await (std::move(provided) && std::move(switched));
     if (!std::get<0>(both)) co_return std::get<0>(both);
@@ -508,9 +502,11 @@ asio::awaitable<Result<OperationReport>> adopt(Site& site, AdoptRequest request)
     if (!request.slot.empty())
         steps.emplace_back("slot", "create replication slot " + request.slot,
                            [&] { return provide_slot(local, request.slot); });
-    steps.emplace_back("primary_conninfo", "point it at this node", [&] { return point_here(site, standby, request); });
+    steps.emplace_back("primary_conninfo", "point it at this node",
+                       [&] { return unless_lost(site, request.node, point_here(site, standby, request)); });
     steps.emplace_back("stream", "verify that it streams from this node", [&] {
-        return see_it_stream(site, standby, request.self.addresses().front(), site.follow_check_after);
+        return unless_lost(site, request.node,
+                           see_it_stream(site, standby, request.self.addresses().front(), site.follow_check_after));
     });
     auto done = co_await runner.run(std::move(steps));
     co_return co_await runner.finish(std::move(done));

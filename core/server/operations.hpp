@@ -23,6 +23,8 @@ struct Site {
     // An operation may leave restore_command restricted, because the agent resumes it when the failover is over.
     bool agent_resumes_archive = false;
     std::optional<Lsn> primary_reached{};  // the last position at which the agent saw the primary write
+    // Whether that node has stopped answering the agent's probes (lost_node.hpp). Empty: only timeouts end a wait.
+    std::function<bool(const NodeName&)> is_lost{};
 };
 
 // All operations: the error says at which step it ended; `interrupted` when the coroutine was cancelled on the way
@@ -89,7 +91,6 @@ struct FollowRequest {
     std::optional<Conninfo> former{};       // where the standby streamed from: its slot there is dropped
     bool slot_exists = false;               // the last probe of `to` showed `slot`
     milliseconds round_trip{0};             // to `to`, at most
-    std::function<bool()> is_lost{};  // `to` has stopped answering, so follow() is interrupted; empty: only by timeouts
 };
 // Points the local standby at the primary. Settings of the present primary_conninfo other than host and port stay. Its
 // slot is made first where it is missing or lost.

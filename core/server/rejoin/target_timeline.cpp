@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "server/alter_system.hpp"
+#include "server/lost_node.hpp"
 #include "server/upstream.hpp"
 
 namespace pgcm::server {
@@ -27,13 +28,14 @@ asio::awaitable<Result<Timeline>> identify_timeline(Site& site, ServerConnection
     co_return Timeline{static_cast<std::uint32_t>(std::strtoul(text->c_str(), nullptr, 10))};
 }
 
-Done record_timeline_of(Site& site, ServerConnection& upstream, Timeline timeline) {
+Done record_timeline_of(Site& site, NodeName to, ServerConnection& upstream, Timeline timeline) {
     // A diverged standby would not start on that timeline. WAL that the upstream has removed may be in the archive.
-    const auto compared = co_await compare_wal(site, upstream);
+    const auto compared = co_await unless_lost(site, to, compare_wal(site, upstream));
     if (!compared && compared.error().code == ErrorCode::parted) co_return compared;
+    if (!compared && compared.error().code == ErrorCode::interrupted) co_return compared;
     if (site.dry_run) co_return Result<void>{};
 
-    const auto history = co_await fetch_history(site, upstream, timeline);
+    const auto history = co_await unless_lost(site, to, fetch_history(site, upstream, timeline));
     if (!history) co_return fail(history.error());
     co_return co_await site.server.data().record_timeline(timeline, *history);
 }
@@ -45,7 +47,8 @@ Detail fetch_history(Site& site, ServerConnection& server, Timeline timeline) {
     co_return co_await second_column_of(site, server, "TIMELINE_HISTORY " + to_string(timeline));
 }
 
-Done retarget_timeline(Site& site, OperationRunner& runner, ServerConnection& local, ServerConnection& upstream) {
+Done retarget_timeline(Site& site, OperationRunner& runner, ServerConnection& local, NodeName to,
+                       ServerConnection& upstream) {
     const auto setting = co_await local.get("read recovery_target_timeline of", "SHOW recovery_target_timeline");
     if (!setting) co_return fail(setting.error());
     const auto target = setting->single().value_or("latest");
@@ -55,11 +58,11 @@ Done retarget_timeline(Site& site, OperationRunner& runner, ServerConnection& lo
 
     const auto ours = co_await identify_timeline(site, local);
     if (!ours) co_return fail(ours.error());
-    const auto theirs = co_await identify_timeline(site, upstream);
+    const auto theirs = co_await unless_lost(site, to, identify_timeline(site, upstream));
     if (!theirs) co_return fail(theirs.error());
     if (*theirs <= *ours || target == to_string(*theirs)) co_return Result<void>{};
 
-    const auto recorded = co_await record_timeline_of(site, upstream, *theirs);
+    const auto recorded = co_await record_timeline_of(site, to, upstream, *theirs);
     if (!recorded || !pinned) co_return recorded;
     co_return co_await runner.step("timeline", "restart the local server to follow timeline " + to_string(*theirs),
                                    [&] { return restart_standby(site, local); });

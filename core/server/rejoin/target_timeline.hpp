@@ -6,8 +6,9 @@
 namespace pgcm::server {
 
 // Restarts the local standby if its target keeps it from that timeline; only then is a step added.
-// Error: `parted`, when its WAL is not in the upstream's history.
-Done retarget_timeline(Site& site, OperationRunner& runner, ServerConnection& local, ServerConnection& upstream);
+// Error: `parted`, when its WAL is not in the history of `upstream`, the server of node `to`.
+Done retarget_timeline(Site& site, OperationRunner& runner, ServerConnection& local, NodeName to,
+                       ServerConnection& upstream);
 
 // The contents of a server's history file. The first timeline has none.
 Detail fetch_history(Site& site, ServerConnection& server, Timeline timeline);
