@@ -95,6 +95,7 @@ void World::strike(const Fault& fault) {
         case FaultKind::jump_clock: host(node).clock.wall += (fault.other % 2 == 0 ? 1 : -1) * fault.lasts * 100; break;
         case FaultKind::crowd: flag(&Host::crowded); break;
         case FaultKind::disk_full: flag(&Host::disk_full); break;
+        case FaultKind::fail_starts: flag(&Host::starts_fail); break;
         case FaultKind::disk_stuck: flag(&Host::disk_stuck); break;
         case FaultKind::stall_checkpointer: flag(&Host::checkpointer_stalls); break;
         case FaultKind::slow_disk: delay(&Host::disk_takes, 1500ms); break;

@@ -158,6 +158,7 @@ void Agent::start_server(bool as_standby, std::function<void(const Error*)> done
     step(10ms, [this, as_standby, done] {
         auto& server = world_.server(node_);
         if (server.state != ServerState::down || server.rewinding) return done(&failed);
+        if (world_.host(node_).starts_fail) return done(&failed);
         if (as_standby && !server.standby_signal) {
             server.standby_signal = true;
             server.upstream.reset();

@@ -28,6 +28,17 @@ TEST_F(CrashedPrimary, IsReplacedOnlyIfItsRecoveryIsLong) {
     EXPECT_TRUE(restarts());
 }
 
+TEST_F(CrashedPrimary, IsReplacedAfterAFailedStartWhateverIsLeftToReplay) {
+    view.host->redo = Lsn{300 * megabyte};
+    EXPECT_TRUE(restarts());
+    state.not_before["start"] = view.at;
+    EXPECT_FALSE(restarts());
+
+    lose(c(), Reach::refused);
+    says("a", "promises");
+    EXPECT_TRUE(restarts()) << "agents without a server are no standbys";
+}
+
 TEST_F(CrashedPrimary, FollowsAnExplicitSetting) {
     policy.on_crash = OnCrash::restart;
     EXPECT_TRUE(restarts());
