@@ -200,6 +200,19 @@ void drop_obsolete_promises(State& state, const View& view, const Observation& p
     if (state.follows && term_of(primary)) state.follows = primary.mark;
 }
 
+// The delay after a failed follow grows to minutes. Commits that lack a standby must not wait that long once the cause
+// is gone.
+void hasten_follow(State& state, const View& view, const Policy& policy, const Observation& primary) {
+    constexpr auto longest_delay = 4s;
+    const auto retry = state.not_before.find(std::string(name_of(ActionKind::follow)));
+    if (retry == state.not_before.end()) return;
+
+    const auto streaming = std::ranges::count_if(view.nodes, [&](const Observation& node) {
+        return may_be_waited_for(node.node, primary.node, policy) && streams(node, primary, policy);
+    });
+    if (streaming < policy.synchronous_standbys()) retry->second = std::min(retry->second, view.at + longest_delay);
+}
+
 }  // namespace
 
 State update_state(const State& before, const View& view, const Policy& policy) {
@@ -238,6 +251,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     const auto* last = state.last_primary ? view.find(*state.last_primary) : nullptr;
     since(state.rejecting_since, last != nullptr && last->reach == Reach::rejecting, view.at);
     look_at_local(state, view, policy, serving);
+    if (policy.sync_strict && serving.size() == 1) hasten_follow(state, view, policy, *serving.front());
     if (!policy.sync_strict) give_up_lost_standbys(state, before, view, policy);
     return state;
 }
