@@ -30,9 +30,12 @@ constexpr int round_trips_per_statement = 3;
 constexpr int round_trips_per_login = 6;          // with SCRAM
 constexpr milliseconds history_patience = 100ms;  // of a probe for watch_history(); enough on a local network
 
-// The server refused it; a late answer, or none, tells nothing of a right.
+// A late answer, a full disk or a lack of WAL senders tells nothing of a privilege.
 bool is_forbidden(const postgres::Answer<std::string>& answer) {
-    return !answer && (answer.error().reach == Reach::accepting || answer.error().reach == Reach::rejecting);
+    constexpr std::string_view invalid_authorization = "28", insufficient_privilege = "42501";
+    if (answer) return false;
+    const auto& sqlstate = answer.error().sqlstate;
+    return sqlstate.starts_with(invalid_authorization) || sqlstate == insufficient_privilege;
 }
 
 // A lost reply is retransmitted by the server's host, so no local counter shows it. It arrives a retransmission timeout

@@ -29,6 +29,7 @@ pgcm_live_files(production state_directory NEEDS root)
 
 set(wal blocked_replay forked_segment slot_names slow_rejoin stale_walsender standby_start wal_consumers)
 pgcm_live_files(wal ${wal})
+pgcm_live_files(wal exhaustion NEEDS root)
 
 set(archive archive removed_wal slow_archive)
 pgcm_live_files(archive ${archive})
@@ -123,7 +124,7 @@ pgcm_fleets_test(from_patroni_three from_patroni ThreeNodes NEEDS hosts)
 pgcm_fleets_test(from_patroni_site from_patroni Site NEEDS hosts)
 
 # init and join take the first free port, which may be that of another test's stopped server.
-foreach(name defaults etcd_failover bootstrap_schema state_directory own_files removal ${production} ${wal}
+foreach(name defaults etcd_failover bootstrap_schema state_directory own_files removal exhaustion ${production} ${wal}
     ${archive} ${membership} ${liveness})
     set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
 endforeach()
