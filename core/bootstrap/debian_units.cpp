@@ -92,12 +92,19 @@ Result<std::string> postmaster_of(const HostServer& server) {
 
 }  // namespace
 
+// As sd_booted(3) does.
+bool is_systemd_running() {
+    return exists("/run/systemd/system").value_or(false);
+}
+
 Result<void> adapt_debian_units(const HostServer& server, const std::string& instance) {
     const auto cluster = server.version + "-" + server.name;
     const auto control = "/usr/bin/pg_ctlcluster --skip-systemctl-redirect " + cluster;
 
     auto done = write_file(server.config_dir() + "/start.conf",
                            "# pgcm's agent starts this server after it has checked the other nodes.\nmanual\n");
+    if (!is_systemd_running()) return done;
+
     // If it is enabled, it starts a former primary at boot whatever start.conf says.
     if (done) done = run_program(program({"systemctl", "disable", "--no-reload", server_unit(server)}));
     if (done)

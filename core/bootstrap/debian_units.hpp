@@ -4,7 +4,10 @@
 
 namespace pgcm::bootstrap {
 
-// Disables the start at boot, and writes drop-ins for postgresql.service and postgresql@.service. Needs root.
+// False in most containers, where systemctl is missing or fails.
+bool is_systemd_running();
+// Disables the start at boot, and under systemd writes drop-ins for postgresql.service and postgresql@.service. Needs
+// root.
 Result<void> adapt_debian_units(const HostServer& server, const std::string& instance);
 // Removes those drop-ins.
 Result<void> remove_debian_drop_ins(const HostServer& server, const std::string& instance);

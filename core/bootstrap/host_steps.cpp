@@ -195,10 +195,10 @@ StepResult HostSteps::write_configuration(const std::string& toml) const {
 }
 
 void HostSteps::start_agent(bool reload) {
-    if (!is_superuser()) {
-        agent_line_ = "pgcm --config " + shell_quoted(request_.config_file) + " watch";
-        return;
-    }
+    const bool has_service = is_superuser() && is_systemd_running();
+    if (!has_service) agent_line_ = "pgcm --config " + shell_quoted(request_.config_file) + " watch";
+    if (!is_superuser()) return;
+
     step("boot", "let the agent start the server at boot", [&]() -> StepResult {
         if (!server_.is_debian_cluster()) return "disable any other service that starts it";
         return server::with_detail(
@@ -206,6 +206,8 @@ void HostSteps::start_agent(bool reload) {
             hint_for_instance("restart it with `pgcm restart NODE`, not with systemctl or pg_ctlcluster",
                               request_.instance));
     });
+    if (!has_service) return;
+
     const auto unit = watch_unit(request_.instance);
     step("agent", "enable and start the service " + unit, [&] {
         auto done = reload ? systemctl({"try-reload-or-restart", unit}) : Result<void>{};

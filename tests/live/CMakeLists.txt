@@ -25,7 +25,7 @@ set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pg
 set(production applications bootstrap guarantee readiness second_primary settings site_settings smart_shutdown
     switchover_cascade switchover_outage untrusted_role)
 pgcm_live_files(production ${production})
-pgcm_live_files(production state_directory NEEDS root)
+pgcm_live_files(production state_directory without_systemd NEEDS root)
 
 set(wal blocked_replay forked_segment slot_names slow_rejoin stale_walsender standby_start wal_consumers)
 pgcm_live_files(wal ${wal})
