@@ -27,7 +27,8 @@ Result<int> change_backups(bool turns_off, const BackupArguments& arguments, con
     if (!config) return fail(config.error());
     const auto settings = turns_off ? backup::Settings{} : arguments.repository.settings(config->cluster);
     if (!settings) return fail(settings.error());
-    if (auto locked = arguments.asking.lock_cluster(*config, "backup setup"); !locked) return fail(locked.error());
+    const auto locked = arguments.asking.lock_cluster(*config, turns_off ? "backup off" : "backup setup");
+    if (!locked) return fail(locked.error());
     return tell_report(
         backup::set_up_backups(*config, *settings, arguments.replaces, backup_options(arguments.asking, options)),
         options);

@@ -98,7 +98,7 @@ Result<int> tell_one(const HistoryFlags& flags, const Options& options) {
                     "pgcm history shows the numbers");
     if (const auto untold = output::untold(*reader->wanted()); flags.story && !untold.empty())
         return fail(ErrorCode::usage,
-                    "decision " + std::to_string(number) + " turns on " + untold + ", for which stories have no words",
+                    "decision " + std::to_string(number) + " depends on " + untold + ", which a story cannot express",
                     "pgcm history --export keeps it whole, and pgcm elect --replay decides it again");
     return print(flags.story ? story(*reader->wanted(), number)
                              : explanation(*reader->wanted(), line, number, options));

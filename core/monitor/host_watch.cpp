@@ -240,7 +240,7 @@ void HostWatch::watch_logins(Observation& local, asio::any_io_executor executor)
     if (shuts_down_) {
         local.reach = Reach::rejecting;
         local.sqlstate = failover::waits_for_clients;
-        local.message = "it shuts down, and waits until the clients that it has leave";
+        local.message = "a smart shutdown is waiting for clients to disconnect";
         return;
     }
     local.sqlstate = failover::login_unanswered;

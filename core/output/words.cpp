@@ -13,7 +13,7 @@ using Sentence = std::pair<E, std::string_view>;
 
 // Patterns as sentence.hpp tells; in the order of the enum, which is checked below.
 constexpr auto rules = std::to_array<Sentence<Rule>>({
-    {Rule::primary_healthy, "{node|the primary} is primary and accepts connections"},
+    {Rule::primary_healthy, "{node|exactly one node} is primary and accepts connections"},
     {Rule::primary_alive_but_rejecting,
      "{node|the last primary} is alive but refuses connections[ for {since_ms} now][: {message}][ (SQLSTATE "
      "{sqlstate})]"},

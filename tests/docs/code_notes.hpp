@@ -71,7 +71,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::logical_slots_missing, {"notice", "Needs --inventory."}},
     {AlertCode::agent_missing,
      {"warning",
-      "Silent for 10 s, or for three times scan_period plus probe_timeout if that is longer. Not raised in a cluster "
+      "Silent for 10 s, or for 3 * (scan_period + probe_timeout) if that is longer. Not raised in a cluster "
       "without a lease, a stored membership and any agent."}},
     {AlertCode::agent_status_hidden, {"warning", "A strict failover then waits for the lease."}},
     {AlertCode::hba_differs,

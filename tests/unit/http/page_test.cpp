@@ -44,7 +44,7 @@ TEST(Page, tells_the_decision_and_its_reasons) {
     const Published snapshot = test::published(seen);
     const std::string html = page(&snapshot, BootTime(101s));
     EXPECT_TRUE(holds(html, "<strong>promote the local standby to primary</strong>"));
-    EXPECT_TRUE(holds(html, "<li>the primary is primary and accepts connections</li>"));
+    EXPECT_TRUE(holds(html, "<li>exactly one node is primary and accepts connections</li>"));
 }
 
 TEST(Page, no_text_from_outside_becomes_markup) {

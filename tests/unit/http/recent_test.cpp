@@ -41,7 +41,7 @@ TEST(Recent, tells_a_failover_as_it_was_seen) {
     promoting.decision.reasons = {{Rule::primary_healthy, std::nullopt, {}}};
     const auto decided = recent.add(test::published(promoting));
     ASSERT_EQ(texts(decided), (Texts{"decision: promote the local standby to primary"}));
-    EXPECT_EQ(decided[0].reasons, (Texts{"the primary is primary and accepts connections"}));
+    EXPECT_EQ(decided[0].reasons, (Texts{"exactly one node is primary and accepts connections"}));
     TurnSnapshot over = at(105s);
     over.view.nodes[0].reach = Reach::silent;
     over.view.nodes[1] = test::node("p2", Role::primary, 0x6000);
