@@ -67,7 +67,9 @@ class Newcomer(Hosts):
         line = self.line(p1)
         self.sh(p2, line)
         other = f"{self.cluster.version} other"
-        self.sh(p3, f"pg_createcluster {other} --start && {line} && pg_lsclusters | grep 'main *5433 ' && pg_dropcluster --stop {other}")
+        self.sh(p3, f"pg_createcluster {other} --start")
+        self.sh(p3, line)
+        self.sh(p3, f"pg_lsclusters | grep 'main *5433 ' && pg_dropcluster --stop {other}")
         for node in (p2, p3):
             self.sh(node, "grep '^host all app' /etc/postgresql/*/main/pg_hba.conf")
             self.assertEqual(self.sql(node, "SELECT current_setting('work_mem'), current_setting('app.region')"), "12MB|north")
