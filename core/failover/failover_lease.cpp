@@ -75,8 +75,14 @@ Word Failover::with_timed_items(Word word, const View& view) {
     const auto is_other_repairing = [&](const Observation& node) {
         return node.node != view.local && is_repairing(node, view, policy_);
     };
-    if (term && std::ranges::any_of(view.nodes, is_other_repairing))
+    if (!term) return word;
+
+    // The last request stands until it expires: a standby may stop its server because of a probe that showed it.
+    const auto& last = said_.proxy_request;
+    if (std::ranges::any_of(view.nodes, is_other_repairing))
         word.proxy_request = proxy_requests_.make(*term, view.at, policy_);
+    else if (last && view.at < BootTime{last->at} + policy_.lease_ttl)
+        word.proxy_request = last;
     return word;
 }
 

@@ -355,6 +355,19 @@ TEST_F(ProxyRequestTest, AServerThatAcceptsConnectionsIsAskedItself) {
     EXPECT_GT(run(3s, [this] { b_answers(); }), 5);
 }
 
+TEST_F(ProxyRequestTest, TheLastRequestStandsUntilItExpires) {
+    turn();
+    const auto request = status().proxy_request.value();
+    b_reports("promises");
+    b().reach = c().reach = Reach::accepting;
+
+    pass(failover.policy().lease_ttl - 500ms);
+    EXPECT_EQ(status().proxy_request, request);
+    pass(500ms);
+    EXPECT_TRUE(lease().valid_until > now);
+    EXPECT_FALSE(status().proxy_request);
+}
+
 TEST_F(ProxyRequestTest, NothingIsRequestedWithoutAnotherNodeUnderRepair) {
     b_reports("promises");
     local().rules[agent_session(called("a"))] = "quorum | repairing";
