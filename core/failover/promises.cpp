@@ -135,9 +135,12 @@ void note_upstream(State& state, const Observation& local, const Observation& pr
     if (*local.timeline != *primary.timeline || streams(local, primary, policy) || local.mark == primary.mark) {
         state.follows = primary.mark;
         state.promotes.reset();
-    } else if (state.follows && state.follows->timeline == *primary.timeline && state.follows->id != primary.mark->id) {
-        state.follows.reset();  // two promotions began timelines of one number: what comes now is of the other one
     }
+}
+
+void forget_term_of_reused_timeline(State& state) {
+    if (other_mark(state.follows, state.last_mark) && state.follows->term != state.last_mark->term)
+        state.follows.reset();
 }
 
 // The candidate was promoted with this term, and the local timeline is the one that began then. Over a slow link the

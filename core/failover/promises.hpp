@@ -37,6 +37,9 @@ std::optional<Progress> progress_of(const Observation& local, const State& state
 void note_upstream(State& state, const Observation& local, const Observation& primary, const Policy& policy);
 // The same for the WAL that comes from the candidate once that is promoted.
 void note_candidate(State& state, const View& view, const Policy& policy);
+// The local standby may get WAL from the last primary. If that is of another promotion than its own, on a timeline of
+// the same number, the timeline no longer tells the term.
+void forget_term_of_reused_timeline(State& state);
 // So many nodes must have promised a term to a candidate, itself among them: then one of them has each commit that the
 // old primary has acknowledged, and too few are left for it to acknowledge another.
 std::int64_t promises_needed(const View& view, const State& state, const Policy& policy);

@@ -166,6 +166,13 @@ void bind_to_local_wal(State& state, const View& view) {
     if (term_of(*local) > bound_by_wal(state)) state.follows = local->mark;
 }
 
+// PROTOCOL.md, "An unknown term". Somebody else may have pointed the standby there, and the primary may be lost by now.
+void note_repoint(State& state, const View& view, const Policy& policy) {
+    const auto* local = view.local_node();
+    const auto* upstream = local != nullptr ? upstream_of(*local, policy) : nullptr;
+    if (upstream != nullptr && upstream->name == state.last_primary) forget_term_of_reused_timeline(state);
+}
+
 // PROTOCOL.md, "Failover by promises". A promotion that was announced for a released term will not come.
 void note_release(State& state, const View& view, const Policy& policy) {
     if (!state.promise || !is_free(*state.promise, view, policy)) return;
@@ -226,6 +233,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     if (serving.size() == 1) learn_from_primary(state, *serving.front(), view.at);
     if (const auto* local = view.local_node(); local != nullptr && serving.size() == 1)
         note_upstream(state, *local, *serving.front(), policy);
+    note_repoint(state, view, policy);
     if (serving.size() == 1) drop_obsolete_promises(state, view, *serving.front(), policy);
     track_sync_record(state, view, policy, serving.size() == 1 ? serving.front() : nullptr);
     note_release(state, view, policy);

@@ -90,6 +90,57 @@ TEST(PersistFirst, a_rejoin_waits_until_the_term_of_the_new_primary_is_on_disk) 
     EXPECT_TRUE(agent.begins(ActionKind::rejoin));
 }
 
+// The local standby has timeline 2 of term 6 from b, without the marker. c has begun another timeline 2, with term 7.
+struct OnReusedTimeline : PromisingAgent {
+    static State with_term_6() {
+        auto kept = persisted();
+        kept.follows = PromotionMark{"b2", Timeline{2}, 6};
+        return kept;
+    }
+    OnReusedTimeline() : PromisingAgent(with_term_6()) {
+        local().timeline = Timeline{2};
+        promote_c(*this, Lsn{0x5000});
+        c().mark->term = 7;
+        show_votes_for("c", 7);
+    }
+};
+
+TEST(PersistFirst, the_term_of_a_reused_timeline_is_forgotten_on_disk_before_a_follow) {
+    OnReusedTimeline agent;
+    EXPECT_EQ(agent.turn().actions.at(0).kind, ActionKind::follow);
+    EXPECT_FALSE(agent.last.begin);
+    EXPECT_FALSE(agent.last.state.value().follows);
+
+    agent.learn(StateWritten{});
+    EXPECT_TRUE(agent.begins(ActionKind::follow));
+}
+
+TEST(PersistFirst, the_term_of_a_reused_timeline_is_kept_while_the_other_primary_may_not_be_followed) {
+    OnReusedTimeline agent;
+    agent.show_votes_for("b", 6);
+    agent.turn();
+    EXPECT_EQ(agent.state().follows, OnReusedTimeline::with_term_6().follows);
+}
+
+TEST(PersistFirst, the_term_of_a_reused_timeline_is_kept_when_the_standby_turns_to_a_candidate) {
+    OnReusedTimeline agent;
+    agent.show_votes_for("b", 6);
+    agent.turn();
+    agent.learn(StateWritten{});
+
+    agent.c().reach = Reach::stalled;
+    agent.b().reach = Reach::accepting;
+    agent.b().role = Role::standby;
+    agent.b().timeline = Timeline{2};
+    agent.local().upstream = Address{"elsewhere", 5432};
+    agent.local().rules[agent_session(called("b"))] =
+        "sync.mode=quorum | promises misses_primary above=8 promise=8:b wal=6:0/5000";
+    agent.turn();
+    agent.learn(StateWritten{});
+    EXPECT_TRUE(agent.begins(ActionKind::follow));
+    EXPECT_EQ(agent.state().follows, OnReusedTimeline::with_term_6().follows);
+}
+
 TEST(PersistFirst, a_cluster_without_promises_does_not_wait_for_the_disk) {
     SteppedAgent agent(Quorum::any);
     agent.be_standby();

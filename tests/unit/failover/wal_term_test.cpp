@@ -88,11 +88,39 @@ TEST_F(WalFromAPrimary, IsRecognizedByTheStreamButNotByTheTimelineNumber) {
     EXPECT_EQ(update().follows, the_mark) << "the WAL outlasts the stream";
 }
 
-TEST_F(WalFromAPrimary, LosesItsTermWhenAnotherPromotionReusesTheTimelineNumber) {
-    b().mark = earlier_mark;
-    make_primary(c(), rival_mark);
-    update();
-    EXPECT_FALSE(wal_term());
+struct WalOnAReusedTimeline : TheTermOfWal {
+    WalOnAReusedTimeline() {
+        b().mark = earlier_mark;
+        make_primary(c(), rival_mark);
+        update();
+    }
+    std::optional<Term> term_after_pointing_at(const std::string& node) {
+        b().upstream = Address{node, 5432};
+        update();
+        return wal_term();
+    }
+};
+
+TEST_F(WalOnAReusedTimeline, KeepsItsTermUntilTheStandbyPointsAtTheOtherPrimary) {
+    EXPECT_EQ(term_after_pointing_at("a"), 5U);
+    EXPECT_EQ(term_after_pointing_at("no member"), 5U);
+    EXPECT_FALSE(term_after_pointing_at("c"));
+}
+
+TEST_F(WalOnAReusedTimeline, LosesItsTermEvenIfTheOtherPrimaryIsLostSince) {
+    lose(c(), Reach::stalled);
+    EXPECT_FALSE(term_after_pointing_at("c"));
+}
+
+TEST_F(WalOnAReusedTimeline, KeepsATermThatWasLearnedWithoutTheMarker) {
+    state.follows = PromotionMark{{}, rival_mark.timeline, rival_mark.term};
+    EXPECT_EQ(term_after_pointing_at("c"), rival_mark.term);
+}
+
+TEST_F(WalOnAReusedTimeline, DoesNotAffectTheTermOfAnotherTimeline) {
+    lose(c(), Reach::stalled);
+    state.last_mark = later_mark;
+    EXPECT_EQ(term_after_pointing_at("c"), 5U);
 }
 
 struct WalFromACandidate : TheTermOfWal {
