@@ -139,7 +139,7 @@ void note_upstream(State& state, const Observation& local, const Observation& pr
 }
 
 void forget_term_of_reused_timeline(State& state) {
-    if (other_mark(state.follows, state.last_mark) && state.follows->term != state.last_mark->term)
+    if (other_mark(state.follows, state.last_mark) && state.follows->term < state.last_mark->term)
         state.follows.reset();
 }
 

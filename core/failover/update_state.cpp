@@ -166,6 +166,24 @@ void bind_to_local_wal(State& state, const View& view) {
     if (term_of(*local) > bound_by_wal(state)) state.follows = local->mark;
 }
 
+// PROTOCOL.md, "An unknown term". A standby expects the timeline of the primary that it sees. Another promotion may
+// begin a timeline of that number, so the expectation holds only while no other node can be its source.
+bool expects_timeline_in_vain(const State& state, const View& view, const Policy& policy,
+                              const std::vector<const Observation*>& serving) {
+    const auto* local = view.local_node();
+    if (local == nullptr || !state.follows || state.follows != state.last_mark) return false;
+
+    const bool is_replaced =
+        std::ranges::any_of(serving, [&](const Observation* primary) { return primary->node != state.last_primary; });
+    if (!position(*local)) return is_replaced;
+    if (local->timeline < state.follows->timeline) return is_replaced || serving.empty();
+
+    // A timeline of that number has arrived. If the agent itself turned to a candidate, it had arrived before.
+    const bool has_promised_since = state.promise && state.promise->term > state.follows->term;
+    const auto* upstream = upstream_of(*local, policy);
+    return !term_of(*local) && !has_promised_since && upstream != nullptr && upstream->name != state.last_primary;
+}
+
 // PROTOCOL.md, "An unknown term". Somebody else may have pointed the standby there, and the primary may be lost by now.
 void note_repoint(State& state, const View& view, const Policy& policy) {
     const auto* local = view.local_node();
@@ -230,6 +248,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     const auto serving = leading(view, state, policy);
     track_self_promotion(state, view, policy, serving);
     if (serving.size() != 1 || serving.front()->node != state.last_primary) state.backed_since.clear();
+    if (expects_timeline_in_vain(state, view, policy, serving)) state.follows.reset();
     if (serving.size() == 1) learn_from_primary(state, *serving.front(), view.at);
     if (const auto* local = view.local_node(); local != nullptr && serving.size() == 1)
         note_upstream(state, *local, *serving.front(), policy);

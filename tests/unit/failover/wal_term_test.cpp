@@ -117,10 +117,91 @@ TEST_F(WalOnAReusedTimeline, KeepsATermThatWasLearnedWithoutTheMarker) {
     EXPECT_EQ(term_after_pointing_at("c"), rival_mark.term);
 }
 
+TEST_F(WalOnAReusedTimeline, KeepsATermThatIsLaterThanThatOfTheLastPrimary) {
+    lose(c(), Reach::stalled);
+    state.follows = PromotionMark{{}, rival_mark.timeline, 8};
+    EXPECT_EQ(term_after_pointing_at("c"), 8U);
+}
+
 TEST_F(WalOnAReusedTimeline, DoesNotAffectTheTermOfAnotherTimeline) {
     lose(c(), Reach::stalled);
     state.last_mark = later_mark;
     EXPECT_EQ(term_after_pointing_at("c"), 5U);
+}
+
+// b has seen c as the primary of timeline 3, and has none of its WAL yet.
+struct AnExpectedTimeline : TheTermOfWal {
+    AnExpectedTimeline() {
+        make_primary(c(), later_mark);
+        update();
+    }
+    // a is promoted to another timeline 3, and has not written its marker.
+    void replace_c_by_a() {
+        lose(c(), Reach::stalled);
+        make_primary(a());
+        a().timeline = later_mark.timeline;
+    }
+    void receive_it_from(const std::string& node) {
+        b().timeline = later_mark.timeline;
+        stream(b(), node);
+        lose(c(), Reach::stalled);
+    }
+};
+
+TEST_F(AnExpectedTimeline, IsGivenUpWithItsPrimaryButStillBinds) {
+    EXPECT_EQ(update().follows, later_mark);
+
+    lose(c(), Reach::stalled);
+    EXPECT_FALSE(update().follows);
+    EXPECT_EQ(bound_by_wal(state), later_mark.term);
+}
+
+TEST_F(AnExpectedTimeline, IsGivenUpWhenAnotherPrimaryTakesOver) {
+    replace_c_by_a();
+    EXPECT_FALSE(update().follows);
+}
+
+TEST_F(AnExpectedTimeline, OfAStoppedStandbyIsGivenUpOnlyForAnotherPrimary) {
+    lose(b(), Reach::refused);
+    EXPECT_EQ(update().follows, later_mark);
+
+    lose(c(), Reach::stalled);
+    EXPECT_EQ(update().follows, later_mark) << "it may have arrived";
+
+    replace_c_by_a();
+    EXPECT_FALSE(update().follows);
+}
+
+TEST_F(AnExpectedTimeline, HasTheTermOfItsPrimaryIfItCameFromThere) {
+    receive_it_from("c");
+    update();
+    EXPECT_EQ(wal_term(), later_mark.term);
+
+    b().upstream.reset();
+    update();
+    EXPECT_EQ(wal_term(), later_mark.term) << "the end of the stream changes no WAL";
+
+    state.promise = promise(8, "a");
+    stream(b(), "a");
+    update();
+    EXPECT_EQ(wal_term(), later_mark.term) << "the agent itself has turned to a";
+}
+
+TEST_F(AnExpectedTimeline, HasNoTermIfItCameFromAnotherNode) {
+    const auto expecting = state;
+    receive_it_from("a");
+    for (const auto& given : {std::optional<Promise>{}, std::optional{promise(later_mark.term, "c")}}) {
+        state = expecting;
+        state.promise = given;
+        update();
+        EXPECT_FALSE(wal_term());
+    }
+}
+
+TEST_F(AnExpectedTimeline, MayComeFromAnotherNodeWithItsMarker) {
+    receive_it_from("a");
+    b().mark = later_mark;
+    EXPECT_EQ(update().follows, later_mark);
 }
 
 struct WalFromACandidate : TheTermOfWal {
