@@ -24,6 +24,18 @@ bool is_requested(const Action& action) {
     return action.kind == ActionKind::restart || action.value == asked_anew;
 }
 
+// PROTOCOL.md, "A reused timeline number". After a promise the next timeline is the candidate's, not that of a primary
+// that was seen or a promotion that was announced. A timeline that has arrived keeps its term.
+void end_expectations(State& state, const Observation& local) {
+    if (state.follows && state.follows == state.last_mark && local.timeline < state.follows->timeline)
+        state.follows.reset();
+    if (!state.promotes) return;
+
+    if (const auto reached = progress_of(local, state); reached && !term_of(local))
+        state.follows = PromotionMark{{}, *local.timeline, reached->term};
+    if (state.promotes->postmaster_pid == 0) state.promotes.reset();
+}
+
 }  // namespace
 
 Failover::Failover(Policy policy, State remembered, LeaseRecord inherited, bool acts)
@@ -156,6 +168,7 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
     if (has_come_through(turn.view)) settle_what_helped(turn.decision);
     // A probe from before a repoint may show a stream from the candidate, while the node acknowledges to a primary.
     if (!is_outcome_unseen(turn.view)) promise(turn.decision, now);
+    if (state_.promise != turn.state.promise) end_expectations(state_, *turn.view.local_node());
     if (turn.decision.records && !is_outcome_unseen(turn.view)) write_record(*turn.decision.records, input.random, out);
     say(with_timed_items(turn.decision.says, turn.view), now, out);
     auto actions = to_begin(turn.view, turn.decision);

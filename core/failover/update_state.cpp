@@ -166,8 +166,8 @@ void bind_to_local_wal(State& state, const View& view) {
     if (term_of(*local) > bound_by_wal(state)) state.follows = local->mark;
 }
 
-// PROTOCOL.md, "An unknown term". A standby expects the timeline of the primary that it sees. Another promotion may
-// begin a timeline of that number, so the expectation holds only while no other node can be its source.
+// PROTOCOL.md, "A reused timeline number". A standby expects the timeline of the primary that it sees. That holds only
+// while no other node can be its source.
 bool expects_timeline_in_vain(const State& state, const View& view, const Policy& policy,
                               const std::vector<const Observation*>& serving) {
     const auto* local = view.local_node();
@@ -176,15 +176,29 @@ bool expects_timeline_in_vain(const State& state, const View& view, const Policy
     const bool is_replaced =
         std::ranges::any_of(serving, [&](const Observation* primary) { return primary->node != state.last_primary; });
     if (!position(*local)) return is_replaced;
-    if (local->timeline < state.follows->timeline) return is_replaced || serving.empty();
+
+    const auto* upstream = upstream_of(*local, policy);
+    const bool points_elsewhere = upstream != nullptr && upstream->name != state.last_primary;
+    if (local->timeline < state.follows->timeline) return is_replaced || (serving.empty() && points_elsewhere);
 
     // A timeline of that number has arrived. If the agent itself turned to a candidate, it had arrived before.
     const bool has_promised_since = state.promise && state.promise->term > state.follows->term;
-    const auto* upstream = upstream_of(*local, policy);
-    return !term_of(*local) && !has_promised_since && upstream != nullptr && upstream->name != state.last_primary;
+    return points_elsewhere && !term_of(*local) && !has_promised_since;
 }
 
-// PROTOCOL.md, "An unknown term". Somebody else may have pointed the standby there, and the primary may be lost by now.
+// PROTOCOL.md, "A reused timeline number". A former primary is started as a standby without an upstream. With one, its
+// timeline may be that of another promotion. The term still binds the node.
+void disown_received_timeline(State& state, const View& view) {
+    const auto* local = view.local_node();
+    const bool is_own = state.promotes && state.promotes->postmaster_pid != 0;
+    if (!is_own || local == nullptr || state.operation == name_of(ActionKind::promote)) return;
+
+    const bool may_have_received = accepts_as(Role::standby, *local) && local->upstream && !term_of(*local);
+    if (may_have_received && local->timeline > state.promotes->from) state.promotes->from = *local->timeline;
+}
+
+// PROTOCOL.md, "A reused timeline number". Somebody else may have pointed the standby at the primary, which may be lost
+// by now.
 void note_repoint(State& state, const View& view, const Policy& policy) {
     const auto* local = view.local_node();
     const auto* upstream = local != nullptr ? upstream_of(*local, policy) : nullptr;
@@ -245,6 +259,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     track_contact(state, view, policy);
     bind_to_local_wal(state, view);
     forget_failed_promotion(state, view, policy);
+    disown_received_timeline(state, view);
     const auto serving = leading(view, state, policy);
     track_self_promotion(state, view, policy, serving);
     if (serving.size() != 1 || serving.front()->node != state.last_primary) state.backed_since.clear();

@@ -141,6 +141,73 @@ TEST(PersistFirst, the_term_of_a_reused_timeline_is_kept_when_the_standby_turns_
     EXPECT_EQ(agent.state().follows, OnReusedTimeline::with_term_6().follows);
 }
 
+// The state that is written with a promise of term 8 to c.
+State stored_with_promise(PromisingAgent& agent) {
+    agent.c().timeline = agent.local().timeline;
+    agent.c_reports("misses_primary above=8 promise=8:c wal=7:0/5000");
+    agent.turn();
+    EXPECT_EQ(agent.last.state.value().promise, (Promise{8, called("c")}));
+    return agent.last.state.value();
+}
+
+TEST(PersistFirst, a_promise_ends_the_wait_for_the_timeline_of_the_last_primary) {
+    auto kept = PromisingAgent::persisted();
+    kept.last_mark = kept.follows = PromotionMark{"b2", Timeline{2}, 6};
+    for (const auto timeline : {Timeline{1}, Timeline{2}}) {
+        PromisingAgent agent(kept);
+        agent.local().mark = agent.c().mark = PromisingAgent::persisted().last_mark;
+        agent.local().timeline = timeline;
+        EXPECT_EQ(stored_with_promise(agent).follows, timeline == Timeline{2} ? kept.follows : std::nullopt);
+    }
+}
+
+TEST(PersistFirst, a_promise_keeps_a_term_that_binds_beyond_the_last_primary) {
+    auto kept = PromisingAgent::persisted();
+    kept.follows = PromotionMark{{}, Timeline{2}, 6};
+    PromisingAgent agent(kept);
+    EXPECT_EQ(stored_with_promise(agent).follows, kept.follows);
+}
+
+// It has heard that c is promoted with term 6.
+struct Expectant : Promiser {
+    Expectant() {
+        learn(StateWritten{});
+        learn(ActionEnded{last.begin.value()});
+        local().upstream = Address{"c", 5432};
+        local().wal_receiver = WalReceiver{"streaming", "c", 5432, {}, Timeline{1}, 1s};
+        c_reports("misses_primary above=6 promotes=6 promise=6:c wal=5:0/5000");
+        turn();
+        learn(StateWritten{});
+        EXPECT_EQ(state().promotes, (Promoted{Timeline{1}, 6}));
+    }
+};
+
+TEST(PersistFirst, a_promise_ends_the_wait_for_an_announced_timeline) {
+    Expectant agent;
+    const auto stored = stored_with_promise(agent);
+    EXPECT_FALSE(stored.promotes);
+    EXPECT_EQ(stored.follows, agent.local().mark);
+}
+
+TEST(PersistFirst, a_promise_keeps_the_term_of_an_announced_timeline_that_has_arrived) {
+    Expectant agent;
+    agent.local().timeline = Timeline{2};
+    const auto stored = stored_with_promise(agent);
+    EXPECT_FALSE(stored.promotes);
+    EXPECT_EQ(stored.follows, (PromotionMark{{}, Timeline{2}, 6}));
+}
+
+TEST(PersistFirst, a_promise_keeps_the_term_of_the_own_promotion) {
+    auto kept = PromisingAgent::persisted();
+    kept.promotes = Promoted{Timeline{1}, 6, 76};
+    PromisingAgent agent(kept);
+    agent.local().timeline = Timeline{2};
+    agent.local().upstream.reset();
+    const auto stored = stored_with_promise(agent);
+    EXPECT_EQ(stored.promotes, kept.promotes);
+    EXPECT_EQ(stored.follows, (PromotionMark{{}, Timeline{2}, 6}));
+}
+
 TEST(PersistFirst, a_cluster_without_promises_does_not_wait_for_the_disk) {
     SteppedAgent agent(Quorum::any);
     agent.be_standby();

@@ -156,6 +156,15 @@ TEST_F(AnExpectedTimeline, IsGivenUpWithItsPrimaryButStillBinds) {
     EXPECT_EQ(bound_by_wal(state), later_mark.term);
 }
 
+TEST_F(AnExpectedTimeline, OutlastsItsPrimaryWhileNoOtherNodeCanSendIt) {
+    lose(c(), Reach::stalled);
+    stream(b(), "c");
+    EXPECT_EQ(update().follows, later_mark);
+
+    b().upstream.reset();
+    EXPECT_EQ(update().follows, later_mark);
+}
+
 TEST_F(AnExpectedTimeline, IsGivenUpWhenAnotherPrimaryTakesOver) {
     replace_c_by_a();
     EXPECT_FALSE(update().follows);
@@ -202,6 +211,50 @@ TEST_F(AnExpectedTimeline, MayComeFromAnotherNodeWithItsMarker) {
     receive_it_from("a");
     b().mark = later_mark;
     EXPECT_EQ(update().follows, later_mark);
+}
+
+// b was to be promoted with term 6, and has timeline 3 without a marker.
+struct TheTimelineOfAnOwnPromotion : TheTermOfWal {
+    TheTimelineOfAnOwnPromotion() {
+        state.promotes = Promoted{Timeline{2}, 6, 77};
+        b().timeline = Timeline{3};
+    }
+    std::optional<Term> term_after_update() {
+        update();
+        return wal_term();
+    }
+};
+
+TEST_F(TheTimelineOfAnOwnPromotion, HasItsTermOnAStandbyWithoutAnUpstream) {
+    b().upstream.reset();
+    EXPECT_EQ(term_after_update(), 6U);
+}
+
+TEST_F(TheTimelineOfAnOwnPromotion, HasItsTermDuringAndAfterThePromotion) {
+    state.operation = "promote";
+    EXPECT_EQ(term_after_update(), 6U);
+
+    state.operation.reset();
+    b().role = Role::primary;
+    b().written = wal_end;
+    EXPECT_EQ(term_after_update(), 6U);
+}
+
+TEST_F(TheTimelineOfAnOwnPromotion, HasNoTermOnceItMayHaveBeenReceived) {
+    EXPECT_FALSE(term_after_update());
+
+    b().upstream.reset();
+    EXPECT_FALSE(term_after_update());
+    EXPECT_EQ(bound_by(state), 6U);
+}
+
+TEST_F(TheTimelineOfAnOwnPromotion, IsNotInDoubtWithAMarkerOrOnAnEarlierTimeline) {
+    const auto planned = state.promotes;
+    b().mark = PromotionMark{"own", Timeline{3}, 6};
+    EXPECT_EQ(update().promotes, planned);
+
+    b().timeline = Timeline{1};
+    EXPECT_EQ(update().promotes, planned);
 }
 
 struct WalFromACandidate : TheTermOfWal {
