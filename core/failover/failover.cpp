@@ -272,10 +272,12 @@ bool Failover::is_ready_for(const Action& action, const View& view) {
         const bool asked = last && !last->only_planned && last->postmaster_pid == pid;
         state_.promotes = Promoted{*local->timeline, lease_->seen(view.at).term, pid, !asked};
     }
-    const bool repoints = action.kind == ActionKind::follow || action.kind == ActionKind::rejoin;
-    if (repoints && action.node == state_.last_primary) forget_term_of_reused_timeline(state_);
-    const bool relies = repoints || action.kind == ActionKind::promote;
-    return !relies || keeps_what_binds();
+    const bool relies =
+        action.kind == ActionKind::promote || action.kind == ActionKind::follow || action.kind == ActionKind::rejoin;
+    if (!relies) return true;
+
+    if (action.node == state_.last_primary) forget_term_of_reused_timeline(state_);
+    return keeps_what_binds();
 }
 
 bool Failover::keeps_what_binds() const {

@@ -167,7 +167,7 @@ void bind_to_local_wal(State& state, const View& view) {
 }
 
 // PROTOCOL.md, "A reused timeline number". A standby expects the timeline of the primary that it sees. That holds only
-// while no other node can be its source.
+// while no other node can be its source, or while note_upstream() renews it.
 bool expects_timeline_in_vain(const State& state, const View& view, const Policy& policy,
                               const std::vector<const Observation*>& serving) {
     const auto* local = view.local_node();
@@ -179,7 +179,7 @@ bool expects_timeline_in_vain(const State& state, const View& view, const Policy
 
     const auto* upstream = upstream_of(*local, policy);
     const bool points_elsewhere = upstream != nullptr && upstream->name != state.last_primary;
-    if (local->timeline < state.follows->timeline) return is_replaced || (serving.empty() && points_elsewhere);
+    if (local->timeline < state.follows->timeline) return is_replaced || points_elsewhere;
 
     // A timeline of that number has arrived. If the agent itself turned to a candidate, it had arrived before.
     const bool has_promised_since = state.promise && state.promise->term > state.follows->term;
@@ -194,7 +194,7 @@ void disown_received_timeline(State& state, const View& view) {
     if (!is_own || local == nullptr || state.operation == name_of(ActionKind::promote)) return;
 
     const bool may_have_received = accepts_as(Role::standby, *local) && local->upstream && !term_of(*local);
-    if (may_have_received && local->timeline > state.promotes->from) state.promotes->from = *local->timeline;
+    if (may_have_received) state.promotes->from = std::max(state.promotes->from, local->timeline.value_or(Timeline{}));
 }
 
 // PROTOCOL.md, "A reused timeline number". Somebody else may have pointed the standby at the primary, which may be lost

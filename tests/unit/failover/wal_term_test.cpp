@@ -181,6 +181,12 @@ TEST_F(AnExpectedTimeline, OfAStoppedStandbyIsGivenUpOnlyForAnotherPrimary) {
     EXPECT_FALSE(update().follows);
 }
 
+TEST_F(AnExpectedTimeline, MayStillBeInTheWalOfARestartedStandby) {
+    lose(c(), Reach::stalled);
+    b().replays_own_wal = true;
+    EXPECT_EQ(update().follows, later_mark);
+}
+
 TEST_F(AnExpectedTimeline, HasTheTermOfItsPrimaryIfItCameFromThere) {
     receive_it_from("c");
     update();
