@@ -110,6 +110,7 @@ class Rejoin {
         std::optional<Lsn> replayed;
         std::string trouble;
         bool starting = false;  // the local server is up, and lets nobody in yet
+        bool damaged = false;   // its logins fail with a system error
         bool busy = false;      // its startup process is not waiting for WAL
         bool lost = false;      // no answer from the primary
         bool both() const;

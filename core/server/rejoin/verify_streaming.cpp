@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "failover/stuck_server.hpp"
 #include "server/recovery_progress.hpp"
 #include "server/rejoin/rejoin.hpp"
 
@@ -12,6 +13,7 @@ constexpr auto patient_interval = 200ms;  // once it is clear that it takes its 
 constexpr auto in_a_hurry = 2s;
 // Times follow_check_after. One WAL record, or one call of restore_command, may take long.
 constexpr int longest_replay_stall = 4;
+constexpr auto longest_system_error = 2s;
 // A walreceiver that is sent away shows as streaming for a moment, too.
 constexpr auto lasting = 300ms;
 
@@ -40,6 +42,7 @@ asio::awaitable<void> Rejoin::ask_local(ServerConnection& local, Ends& ends) {
         ends.trouble = rows.error().message;
         // Starting up, or no hot standby: it replays, and nobody can see how far.
         ends.starting = rows.error().sqlstate == "57P03";
+        ends.damaged = failover::is_system_error(rows.error().sqlstate);
         ends.local = ends.starting ? End::hidden : End::no;
         co_return;
     }
@@ -130,7 +133,11 @@ Detail Rejoin::verify_streaming() {
         if (!advanced && ends.starting) advanced = co_await recovery.advanced();
         if (advanced) progressed_at = now;
         const auto stalled_at = progressed_at + longest_replay_stall * site_.follow_check_after;
-        if (replays || ends.starting || ends.busy) deadline = std::min(now + site_.follow_check_after, stalled_at);
+        // A damaged server may replay for ever, but no WAL repairs it.
+        if (ends.damaged)
+            deadline = std::min(deadline, now + longest_system_error);
+        else if (replays || ends.starting || ends.busy)
+            deadline = std::min(now + site_.follow_check_after, stalled_at);
         co_await pause_for(now - began < in_a_hurry ? look_interval : patient_interval);
     }
     const auto error = co_await data().server_error();

@@ -2,10 +2,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/cancellation_signal.hpp>
 #include <csignal>
 #include <filesystem>
+#include <thread>
 
 #include "os/process.hpp"
 #include "os/server_processes.hpp"
@@ -197,6 +199,25 @@ TEST_F(RejoinTest, ClonesWhereRewindIsNotPossible) {
     EXPECT_EQ(find(report, "pg_rewind")->detail, "/bin/sh ended with status 1: cannot rewind");
     EXPECT_EQ(find(report, "pg_basebackup")->state, StepState::done);
     expect_follows(p1, p2);
+}
+
+// Such a server streams and replays, and pg_rewind copies nothing to one that has not diverged.
+TEST_F(RejoinTest, ClonesAServerThatReplaysButFailsEveryLogin) {
+    hand_over();
+    ASSERT_TRUE(std::filesystem::remove(p1.data_dir + "/global/pg_filenode.map"));
+    std::atomic<bool> still_writes = true;
+    const std::jthread application{[&](const std::stop_token& stop) {
+        const auto deadline = std::chrono::steady_clock::now() + 3min;
+        while (!stop.stop_requested() && std::chrono::steady_clock::now() < deadline) {
+            p2.ask("INSERT INTO t VALUES (3)");
+            std::this_thread::sleep_for(100ms);
+        }
+        still_writes = false;
+    }};
+
+    const auto report = rejoined(p1, to(p2));
+    EXPECT_TRUE(still_writes) << "the rejoin waited for as long as there was WAL to replay";
+    EXPECT_EQ(p1.ask("SELECT pg_is_in_recovery()"), "t") << told(report);
 }
 
 TEST_F(RejoinTest, AMissingPgRewindIsKnownBeforeAnythingIsTouched) {
