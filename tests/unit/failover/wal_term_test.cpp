@@ -166,6 +166,7 @@ TEST_F(AnExpectedTimeline, OutlastsItsPrimaryWhileNoOtherNodeCanSendIt) {
 }
 
 TEST_F(AnExpectedTimeline, IsGivenUpWhenAnotherPrimaryTakesOver) {
+    stream(b(), "c");
     replace_c_by_a();
     EXPECT_FALSE(update().follows);
 }
