@@ -76,6 +76,20 @@ bool decide_to_join_history(DecisionContext& context, const Observation& source)
     return true;
 }
 
+// Without promises a term does not prove which history has the acknowledged commits, so a strict candidate stays on its
+// timeline. It does not turn away while the primary may live, or another candidate counts on it.
+void stream_missing_wal(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const auto election = elect(view, state, policy);
+    if (election.winner || election.reasons.back().rule != Rule::no_primary) return;
+
+    const auto holder = local.vote.value_or(Vote{}).holder;
+    if (holder && holder != state.last_primary) return;
+
+    const auto* ahead = unpromotable_ahead(context, term_of(local));
+    if (ahead != nullptr && state.parted_from != ahead->node) decide_to_follow(context, *ahead);
+}
+
 }  // namespace
 
 bool follows_unpromotable(const DecisionContext& context) {
@@ -96,7 +110,11 @@ bool catch_up_before_asking(DecisionContext& context, const Progress& own) {
 
 bool catch_up_without_promises(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!context.under_lease() || counts_nodes(policy) || policy.find(local.node)->nofailover) return false;
+    if (!context.under_lease() || policy.find(local.node)->nofailover) return false;
+    if (counts_nodes(policy)) {
+        stream_missing_wal(context);
+        return false;
+    }
 
     if (const auto* source = latest_source(context); source != nullptr && source->timeline > local.timeline) {
         context.decision.says.abstains = false;

@@ -5,6 +5,7 @@
 #include "failover/decision_context.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
+#include "model/agent_status.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -79,6 +80,11 @@ bool is_without_majority(const View& view, const State& state, const Policy& pol
 
 bool reports_no_majority(const Observation& node, const View& view, const Policy& policy) {
     return node.node != view.local && word_of(node.node, view, policy).value_or(Word{}).no_majority;
+}
+
+bool reports_strict(const NodeName& node, const View& view) {
+    return std::ranges::any_of(status_messages(node, view),
+                               [](std::string_view message) { return status_value(message, "sync.strict") == "true"; });
 }
 
 std::optional<BootTime> primary_expected_until(const DecisionContext& context) {

@@ -13,5 +13,7 @@ void track_contact(State& state, const View& view, const Policy& policy);
 bool is_without_majority(const View& view, const State& state, const Policy& policy);
 // The agent of this other node reports that.
 bool reports_no_majority(const Observation& node, const View& view, const Policy& policy);
+// Agents differ in sync.strict after an interrupted change of it, or if their files do.
+bool reports_strict(const NodeName& node, const View& view);
 
 }  // namespace pgcm::failover

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "failover/contact.hpp"
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
@@ -196,6 +197,13 @@ std::vector<BootTime> others_count_from(const View& view, const State& state, co
     return count_from;
 }
 
+// A strict candidate waits until enough standbys have left the old primary, whether or not their agents are strict.
+bool votes_under_strict(const DecisionContext& context) {
+    const auto& vote = context.local.vote;
+    const bool backs_strict_agent = vote && vote->holder && reports_strict(*vote->holder, context.view);
+    return context.under_lease() && (context.policy.sync_strict || backs_strict_agent);
+}
+
 }  // namespace
 
 void wish(DecisionContext& context, LeaseWishKind kind, std::optional<NodeName> to) {
@@ -352,14 +360,14 @@ bool was_elected_with_all_commits(const DecisionContext& context, const Observat
 }
 
 bool may_be_followed(const DecisionContext& context, const Observation& primary) {
-    if (!context.under_lease() || !context.policy.sync_strict) return true;
+    if (!votes_under_strict(context)) return true;
     const auto& own = context.local.vote;
     return leads_by_lease(context, primary) && (!own || own->holder == primary.node);
 }
 
 bool gives_way(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!context.under_lease() || !policy.sync_strict || !local.vote || !local.vote->holder) return false;
+    if (!votes_under_strict(context) || !local.vote || !local.vote->holder) return false;
     const auto* holder = view.find(*local.vote->holder);
     const bool is_candidate = holder != nullptr && accepts_as(Role::standby, *holder);  // may have been primary before
     if (local.vote->holder == view.local || local.vote->term == 0) return false;

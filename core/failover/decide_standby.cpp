@@ -250,11 +250,18 @@ bool shows_missing_wal(const Reason& reason) {
     return std::ranges::count(rules, reason.rule) > 0;
 }
 
-// The best standby cannot get the lease. Once this one has all of its WAL, the election passes it over.
-void catch_up_if_cut_off(DecisionContext& context, const Observation& best) {
+// Its agent differs from this one in sync.strict, and finds it ineligible.
+bool abstains_by_other_rules(const Observation& node, const View& view, const Policy& policy) {
+    const auto status = word_of(node.node, view, policy);
+    return status && status->abstains && reports_strict(node.node, view) != counts_nodes(policy);
+}
+
+// The best standby cannot get the lease, or does not seek it. Once this one has all of its WAL, it can be elected.
+void catch_up_if_best_is_blocked(DecisionContext& context, const Observation& best) {
     const auto& [view, state, policy, local, serving, decision] = context;
+    const bool is_blocked = reports_no_majority(best, view, policy) || abstains_by_other_rules(best, view, policy);
     // It is also the best while the position of this standby, which may have more, is unknown after a start.
-    if (!reports_no_majority(best, view, policy) || !position(local)) return;
+    if (!is_blocked || best.node == local.node || !position(local)) return;
 
     if (state.parted_from == best.node)
         context.decision.says.abstains = true;
@@ -301,7 +308,7 @@ void without_primary(DecisionContext& context, bool sync_ready) {
             context.act(ActionKind::promote, local.node);
     } else if (election.winner) {
         wish(context, LeaseWishKind::none);  // its turn, not ours
-        catch_up_if_cut_off(context, *view.find(*election.winner));
+        catch_up_if_best_is_blocked(context, *view.find(*election.winner));
     } else if (context.decision.says.abstains) {
         catch_up_without_promises(context);
     }

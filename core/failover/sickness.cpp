@@ -8,6 +8,7 @@
 #include "failover/decision_context.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/sync_names.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -66,20 +67,37 @@ const Observation* healthier_standby(const DecisionContext& context) {
     return found == view.nodes.end() ? nullptr : &*found;
 }
 
-// Its agent has ended a stream that delivered nothing, and has failed to start another one.
+// Its agent runs, but cannot connect to the primary, which has reached that host for longer than a link needs to
+// return.
+bool is_locked_out(const Observation& standby, const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const auto backed = state.backed_since.find(standby.node.str());
+    if (backed == state.backed_since.end() || view.at < backed->second + policy.sick_after) return false;
+
+    return word_of(standby.node, view, policy) && local.sessions && !has_session(local, agent_session(standby.node)) &&
+           !streams(standby, local, policy);
+}
+
 bool is_stranded(const Observation& standby, const DecisionContext& context) {
-    const auto alerts = host_alerts_of(standby, context.view);
-    return standby.detached && standby.timeline == context.local.timeline &&
-           std::ranges::count(alerts, AlertCode::operation_failed, &Alert::code) > 0;
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (!accepts_as(Role::standby, standby) || standby.timeline != local.timeline) return false;
+
+    // With promises, such a standby would not wait for the primary's lease.
+    if (!state.by_promises) return is_locked_out(standby, context);
+
+    // Its agent has ended a stream that delivered nothing, and has failed to start another one.
+    const auto alerts = host_alerts_of(standby, view);
+    return standby.detached && std::ranges::count(alerts, AlertCode::operation_failed, &Alert::code) > 0;
 }
 
 // A stranded standby cannot catch up, so it may lag by as much as in a failover.
 bool could_take_over(const Observation& standby, const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     auto objections = against_switchover(view, state, policy, standby.node);
-    std::erase_if(objections, [](const Reason& reason) {
+    std::erase_if(objections, [&](const Reason& reason) {
         constexpr std::array caused_by_lag{Rule::not_streaming, Rule::target_lags, Rule::slots_behind};
-        return std::ranges::count(caused_by_lag, reason.rule) > 0;
+        const bool cannot_connect = !context.state.by_promises && reason.rule == Rule::agent_missing;
+        return cannot_connect || std::ranges::count(caused_by_lag, reason.rule) > 0;
     });
     const auto lag = bytes_between(position(standby).value_or(Lsn{}), local.written.value_or(Lsn{}));
     return objections.empty() && lag <= policy.max_lag_bytes.value_or(lag);
@@ -90,7 +108,10 @@ bool could_take_over(const Observation& standby, const DecisionContext& context)
 const Observation* stranded_successor(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const bool is_overdue = state.unsynced_since && view.at >= *state.unsynced_since + policy.sick_after;
-    if (!state.by_promises || !is_overdue || policy.mode == FailoverMode::manual) return nullptr;
+    const bool blocks_commits = context.under_lease() && counts_nodes(policy);
+    if (!blocks_commits || !is_overdue || policy.mode == FailoverMode::manual) return nullptr;
+    // Without promises, a hand-over that finds no successor ends with a start of this server.
+    if (!state.by_promises && gave_way_lately(view, state)) return nullptr;
 
     std::int64_t stranded = 0;
     const Observation* successor = nullptr;

@@ -43,7 +43,7 @@ pgcm_live_test(removal GROUP liveness NEEDS root COMMAND ${PGCM_PYTHON} -B ${liv
 pgcm_live_files(liveness mixed_releases NEEDS hosts)
 set_tests_properties(live_mixed_releases PROPERTIES RUN_SERIAL TRUE)  # it builds the latest release
 
-pgcm_live_files(network link_outage networks new_addresses packet_loss slow_network NEEDS root)
+pgcm_live_files(network link_outage networks new_addresses packet_loss slow_network without_promises NEEDS root)
 
 set(membership admin cluster_config init_durability membership_change recover rotate witness)
 pgcm_live_files(membership ${membership})

@@ -45,8 +45,10 @@ Policy policy_of(const Setting& s, int local, const Members& members) {
     policy.quorum = s.quorum;
     policy.on_crash = s.on_crash;
     policy.sync_mode = s.sync;
-    policy.sync_strict = s.strict;
+    policy.sync_strict = s.strict || Setting::has(s.strict_files, local);
     policy.sync_count = s.sync_count_of(local);
+    // So that a strict standby often cannot tell where the last commits are.
+    if (!s.strict_files.empty()) policy.sync_degrade_after = 300ms;
     if (const auto& rules = members.rules) {
         policy.sync_mode = rules->sync.mode;
         policy.sync_count = rules->sync.count;

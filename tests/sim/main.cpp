@@ -208,6 +208,8 @@ Options parse(const std::vector<std::string>& words) {
             options.kind = Worlds::defaults;
         else if (*word == "--liveness")
             options.kind = Worlds::liveness;
+        else if (*word == "--mixed")
+            options.kind = Worlds::mixed;
         else if (*word == "--guaranteed")
             options.kind = Worlds::guaranteed;
         else if (*word == "--adaptive")

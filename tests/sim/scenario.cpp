@@ -501,6 +501,36 @@ Scenario draw_liveness(std::uint64_t seed, bool adaptive = false) {
     return scenario;
 }
 
+// Three nodes that cannot use promises: some agents are not strict, or one server is too old. The primary is abandoned,
+// often while a standby lags.
+Scenario draw_mixed(std::uint64_t seed) {
+    Dice dice{seed ^ 0x313ED};
+    Scenario scenario;
+    scenario.seed = seed;
+    auto& s = scenario.setting = draw_liveness_setting(dice, false);
+    s.nodes = 3;
+    s.witnesses = 0;
+    s.two_syncs.clear();
+    s.strict = s.strict && dice.chance(0.3);
+    if (s.strict)
+        s.older = static_cast<char>('a' + dice.below(s.nodes));
+    else
+        s.strict_files = pick(dice, std::vector<std::string>{"a", "b", "c", "ab", "bc"});
+
+    const Time lost_at = 4s + s.ttl + Time{dice.between(0s, 2s)};
+    for (int standby = 1; standby < s.nodes; ++standby)
+        if (dice.chance(0.5))
+            scenario.faults.push_back({lost_at - dice.between(0s, 1s), FaultKind::cut, 0, standby, 2s});
+    const int how = dice.below(4);
+    scenario.faults.push_back({lost_at, FaultKind::abandon, 0, how, 0s});
+    std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
+    scenario.heals_at = lost_at + 2s;
+    // A relaxed candidate streams from such a standby only with the lease, which that primary keeps (docs/failover.md).
+    const bool keeps_lease = !s.strict && how == static_cast<int>(Abandoned::no_connections_in);
+    if (!keeps_lease && dice.chance(0.25)) draw_unpromotable(scenario);
+    return scenario;
+}
+
 // Up to two defects that stay, and that have had the time to show. The repair after a failover may be in progress.
 Scenario draw_guaranteed(std::uint64_t seed, bool adaptive = false) {
     using K = FaultKind;
@@ -630,6 +660,7 @@ Scenario draw_calm(std::uint64_t seed) {
 Scenario draw(std::uint64_t seed, Worlds worlds) {
     if (worlds == Worlds::timers) return draw_without_lease(seed);
     if (worlds == Worlds::liveness) return draw_liveness(seed);
+    if (worlds == Worlds::mixed) return draw_mixed(seed);
     if (worlds == Worlds::guaranteed) return draw_guaranteed(seed);
     if (worlds == Worlds::calm) return draw_calm(seed);
     const bool adaptive = worlds == Worlds::adaptive;

@@ -100,11 +100,12 @@ struct Setting {
         return own == shorter_ttl.end() ? ttl : own->second;
     }
     // Nodes, as letters, of clusters that were not made by pgcm.
-    std::string two_syncs;   // their file has sync.count = 2
-    std::string misnamed;    // made by pg_basebackup -R: the walreceiver is called "walreceiver"
-    std::string unreadable;  // pgcm's role is no member of pg_monitor there
-    std::string older;       // PostgreSQL 12 runs there, which cannot promise: the lease decides
-    std::string outside;     // no members at first: standbys without an agent, and witnesses
+    std::string two_syncs;     // their file has sync.count = 2
+    std::string strict_files;  // their file has sync.strict, unlike the others'
+    std::string misnamed;      // made by pg_basebackup -R: the walreceiver is called "walreceiver"
+    std::string unreadable;    // pgcm's role is no member of pg_monitor there
+    std::string older;         // PostgreSQL 12 runs there, which cannot promise: the lease decides
+    std::string outside;       // no members at first: standbys without an agent, and witnesses
     // Standbys, as letters, that are never promoted.
     std::string nofailover;
     std::string maintenance;  // after `pgcm pause NODE`: commits wait for them only as a last resort
@@ -158,6 +159,7 @@ enum class Worlds {
     etcd,          // with the lease in etcd, also while that begins or ends
     liveness,      // a minority stays broken, while repairs are slow, WAL is recycled and links are long
     guaranteed,    // defects stay, and a host dies that the guarantee says may fail
+    mixed,         // the primary is abandoned in a cluster that is strict, or partly so, but has no promises
     adaptive,      // two nodes and a third vote: all kinds above that apply, and a third voter that loses its data
     calm,          // an hour with the default timings, and what every cluster must bear without a failover
 };

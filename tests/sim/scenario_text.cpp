@@ -59,6 +59,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.quorum = from_name<Quorum>(value).value();
     else if (key == "trust_refused")
         s.trust_refused = value == "1";
+    else if (key == "strict_files")
+        s.strict_files = value;
     else if (key == "two_syncs")
         s.two_syncs = value;
     else if (key == "misnamed")
@@ -123,6 +125,7 @@ std::string write(const Scenario& scenario) {
         << " on_crash=" << name_of(s.on_crash) << " strict=" << s.strict << " trust_refused=" << s.trust_refused;
     if (s.quorum != Quorum::majority) out << " quorum=" << name_of(s.quorum);
     for (const auto& [node, ttl] : s.shorter_ttl) out << " ttl_" << letter_of(node) << "=" << ttl.count();
+    if (!s.strict_files.empty()) out << " strict_files=" << s.strict_files;
     if (!s.two_syncs.empty()) out << " two_syncs=" << s.two_syncs;
     if (!s.misnamed.empty()) out << " misnamed=" << s.misnamed;
     if (!s.unreadable.empty()) out << " unreadable=" << s.unreadable;

@@ -169,4 +169,78 @@ TEST_F(StreamsFromANofailoverStandbyAfterAPromise, DetachesIfThatNodeMayBeAPrima
     EXPECT_TRUE(plans(ActionKind::detach));
 }
 
+// The wait for the primary is over, and the lease decides.
+struct BehindUnderTheLease : BehindANofailoverStandby {
+    BehindUnderTheLease() {
+        state.by_promises = false;
+        pass(policy.failover_after + policy.lease_ttl);
+    }
+    void reports(bool strict, const std::string& word) {
+        b().rules[agent_session(c().node)] =
+            std::string{"sync.mode=quorum sync.strict="} + (strict ? "true" : "false") + " | " + word;
+    }
+};
+
+TEST_F(BehindUnderTheLease, AStrictCandidateStreamsFromANofailoverStandby) {
+    EXPECT_EQ(turns_to(), "c");
+    state.parted_from = c().node;
+    EXPECT_EQ(turns_to(), "");
+    EXPECT_FALSE(plans(ActionKind::rejoin));
+}
+
+TEST_F(BehindUnderTheLease, AStrictCandidateStaysWithAPrimaryThatMayLive) {
+    a().reach = Reach::rejecting;
+    EXPECT_EQ(turns_to(), "");
+}
+
+TEST_F(BehindUnderTheLease, AStrictCandidateStaysDetachedForAnotherOneThatHasItsVote) {
+    b().detached = true;
+    b().vote->holder = a().node;
+    EXPECT_EQ(turns_to(), "c") << "the lock of the lost primary";
+    state.last_primary = c().node;
+    EXPECT_EQ(turns_to(), "");
+}
+
+TEST_F(BehindUnderTheLease, AStrictCandidateDoesNotStreamFromAStandbyThatHasNoMore) {
+    c().received = wal_end;
+    state.last_sync_names.clear();
+    EXPECT_TRUE(status().abstains);
+    EXPECT_EQ(turns_to(), "");
+}
+
+TEST_F(BehindUnderTheLease, AStrictCandidateWithAllCommitsDoesNotWaitForMoreWal) {
+    restart_a_as_standby();
+    a().received = wal_end;
+    a().detached = true;
+    policy.nodes[0].nofailover = true;
+    hold_lease(6);
+    EXPECT_EQ(turns_to(), "");
+    EXPECT_TRUE(plans(ActionKind::promote));
+}
+
+TEST_F(BehindUnderTheLease, AStandbyStreamsFromABetterOneThatAbstainsByOtherRules) {
+    policy.nodes[2].nofailover = false;
+    for (const bool is_strict : {false, true}) {
+        policy.sync_strict = is_strict;
+        reports(!is_strict, "abstains");
+        EXPECT_EQ(turns_to(), "c");
+        reports(is_strict, "abstains");
+        EXPECT_EQ(turns_to(), "");
+        reports(!is_strict, "");
+        EXPECT_EQ(turns_to(), "");
+    }
+    b().rules.clear();
+    EXPECT_EQ(turns_to(), "");
+}
+
+TEST_F(BehindUnderTheLease, AWinnerThatWaitsDoesNotFollowItselfForItsOwnOldStatus) {
+    policy.sync_strict = false;
+    state.last_primary = b().node;
+    a().lossy = c().lossy = 10;
+    c().last_contact = view.at;
+    b().rules[agent_session(b().node)] = "sync.mode=quorum sync.strict=true | abstains";
+    EXPECT_TRUE(says_rule(Rule::leaves_lead_to_others));
+    EXPECT_EQ(turns_to(), "");
+}
+
 }  // namespace pgcm::failover::catching_up_test

@@ -281,6 +281,27 @@ TEST_F(FollowingUnderLease, AStandbyDetachesForAnUnreachableCandidateThatHasItsV
     EXPECT_TRUE(does(ActionKind::detach));
 }
 
+TEST_F(FollowingUnderLease, ARelaxedStandbyLeavesThePrimaryOnlyForAStrictCandidate) {
+    b().vote = held_by("c", 5);
+    reports("c", {});
+    policy.sync_strict = false;
+    EXPECT_TRUE(apply(gives_way));
+    EXPECT_TRUE(does(ActionKind::detach));
+    EXPECT_FALSE(may_be_followed(context(), a()));
+
+    reports("c", {});
+    EXPECT_FALSE(apply(gives_way));
+    EXPECT_TRUE(may_be_followed(context(), a()));
+}
+
+TEST_F(FollowingUnderLease, ARelaxedStandbyWhoseVoteIsFreeFollowsAnyPrimary) {
+    reports("a", {});
+    policy.sync_strict = false;
+    EXPECT_TRUE(may_be_followed(context(), a()));
+    b().vote.emplace();
+    EXPECT_TRUE(may_be_followed(context(), a()));
+}
+
 TEST_F(FollowingUnderLease, AVoteIsSparedOnlyWhileAMajorityOfOthersIsKnownToCount) {
     state.backed_since = {{"a", start}, {"c", start - 1min}};
     EXPECT_FALSE(spares_vote(view, state, policy));
@@ -404,6 +425,74 @@ TEST_F(StrandedStandbys, NeedAutomaticFailoverByPromises) {
     policy.mode = FailoverMode::automatic;
     state.by_promises = false;
     EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StrandedStandbys, NeedTheirAgentOnThePrimaryWithPromises) {
+    b().sessions = std::vector{agent_session(b().node)};
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StrandedStandbys, ReplaceAPrimaryThatHasSteppedDownBefore) {
+    state.gave_way = view.taken_at;
+    EXPECT_EQ(successor(), "a");
+}
+
+// The same without promises, while the agents of the standbys cannot connect to b.
+struct StandbysLockedOut : StrandedStandbys {
+    StandbysLockedOut() {
+        state.by_promises = false;
+        b().sessions = std::vector{agent_session(b().node)};
+        state.backed_since = {{"a", start - policy.sick_after}, {"c", start - policy.sick_after}};
+    }
+};
+
+TEST_F(StandbysLockedOut, GetTimeToConnectAfterAPartition) {
+    state.backed_since["c"] += 1ms;
+    EXPECT_EQ(successor(), "");
+    state.backed_since.erase("c");
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StandbysLockedOut, ReplaceThePrimaryOnceAnHour) {
+    EXPECT_EQ(successor(), "a");
+    state.gave_way = view.taken_at;
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StandbysLockedOut, ReplaceOnlyAStrictPrimaryWithALease) {
+    policy.sync_strict = false;
+    EXPECT_EQ(successor(), "");
+    policy.sync_strict = true;
+    policy.quorum = Quorum::any;
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StandbysLockedOut, AreNoneIfTheSessionsAreUnknown) {
+    b().sessions.reset();
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StandbysLockedOut, AreNoneThatStreams) {
+    b().replicas.emplace(1).front().application_name = "c";
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StandbysLockedOut, AreNoneWithoutAnAgent) {
+    b().rules.erase(agent_session(c().node));
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StandbysLockedOut, AreNoneThatIsDown) {
+    policy.witnesses = {called("w"), called("x")};
+    for (const auto& name : policy.witnesses) view.witnesses.emplace_back(a()).node = name;
+    EXPECT_EQ(successor(), "a");
+    c().reach = Reach::rejecting;
+    EXPECT_EQ(successor(), "");
+}
+
+TEST_F(StandbysLockedOut, OfferOnlyAPromotableSuccessor) {
+    policy.nodes[0].nofailover = true;
+    EXPECT_EQ(successor(), "c");
 }
 
 TEST_F(StrandedStandbys, MustAllHaveFailedToFollowOnThisTimeline) {
