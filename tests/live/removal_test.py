@@ -1,6 +1,13 @@
 #!/usr/bin/python3
 """No upgrade, rewind, clone or join removes what a server uses, or the files of another file system. Root."""
+import contextlib
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
 from layout_cluster import LayoutScenario
+from processes import signal_all
 from scenario import main
 from upgrade_scenario import UpgradeScenario
 from waiting import until
@@ -124,6 +131,35 @@ class Rejoin(LayoutScenario):
         refused = self.cluster.pgcm(first, "demote", "--yes").expect(5)
         self.assertIn(f"another running server uses {used}", refused.err)
         self.assertTrue(used.exists())
+
+    def hold_test_start(self, node):
+        """`config check` starts a postmaster with links into the data directory. It stays until the test ends."""
+        ident = node.data / "pg_ident.conf"
+        original = ident.rename(node.dir / "pg_ident.conf")
+        os.mkfifo(ident)
+
+        def open_pipe():
+            """Succeeds once the postmaster waits for its contents."""
+            with contextlib.suppress(OSError):
+                return os.open(ident, os.O_WRONLY | os.O_NONBLOCK)
+
+        self.enterContext(ThreadPoolExecutor()).submit(self.cluster.pgcm, node, "config", "check", seconds=120)
+        self.addCleanup(os.close, until("the test start reads pg_ident.conf", open_pipe))
+        pid_file, = node.dir.glob("*/test-start.*/postmaster.pid")
+        postmaster = pid_file.read_text().split()[0]
+        checker = int(Path(f"/proc/{postmaster}/stat").read_text().split()[3])
+        signal_all([checker], signal.SIGSTOP)
+        self.addCleanup(signal_all, [checker], signal.SIGCONT)
+        original.rename(ident)
+
+    def test_a_test_start_is_no_other_server(self):
+        first = self.found()
+        self.complete()
+        self.cluster.lose_host(first)
+        self.cluster.wait_primary(first)
+
+        self.hold_test_start(first)
+        self.cluster.pgcm(first, "demote", "--yes").expect(0)
 
 
 if __name__ == "__main__":

@@ -188,6 +188,10 @@ class StartTest {
 
 }  // namespace
 
+bool is_test_start_directory(const std::string& path) {
+    return base_name(path).starts_with(test_directory_prefix) && !exists(path + "/pg_wal").value_or(true);
+}
+
 Result<std::string> test_start(const ServerSettings& server, const std::string& state_dir,
                                const SettingChanges& changes) {
     if (!server.managed || !server.commands.start.empty() || server.bin_dir.empty())

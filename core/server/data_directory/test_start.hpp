@@ -19,4 +19,7 @@ struct SettingChanges {
 Result<std::string> test_start(const ServerSettings& server, const std::string& state_dir,
                                const SettingChanges& changes = {});
 
+// The data directory of such a postmaster. Its links lead into the real one, but it has no data.
+bool is_test_start_directory(const std::string& path);
+
 }  // namespace pgcm::server

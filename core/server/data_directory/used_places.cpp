@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "os/files.hpp"
+#include "server/data_directory/test_start.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -134,7 +135,8 @@ Paths places_of_other_servers(const std::string& data_dir) {
     Paths places;
     std::error_code ignored;
     for (const auto& directory : running_data_directories())
-        if (!std::filesystem::equivalent(directory, data_dir, ignored)) append_paths(places, data_places(directory));
+        if (!std::filesystem::equivalent(directory, data_dir, ignored) && !is_test_start_directory(directory))
+            append_paths(places, data_places(directory));
     return places;
 }
 
