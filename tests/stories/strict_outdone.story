@@ -1,5 +1,5 @@
 # The standby with the most data may not be elected, and may have acknowledged them with the
-# primary, which is out of view: b is not promoted without them.
+# primary, which is out of view: b is not promoted without them, and streams them.
 cluster quorum=majority ttl=10s sync=quorum count=1 strict=yes
   a primary 0/5000 sync='ANY 1 ("b", "c")'
   b standby 0/4F00 sync='ANY 1 ("a", "c")' follows a
@@ -7,7 +7,7 @@ cluster quorum=majority ttl=10s sync=quorum count=1 strict=yes
 at 3s a silent
 at 14s ask b
 ----
-at 14s ask b: nothing
+at 14s ask b: follow c
     no_primary
     standbys_missing  b  in_hand 1, needed 2, names 'ANY 1 ("b", "c")'
   holds no vote
