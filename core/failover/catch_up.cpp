@@ -80,8 +80,8 @@ bool decide_to_join_history(DecisionContext& context, const Observation& source)
 // timeline. It does not turn away while the primary may live, or another candidate counts on it.
 void stream_missing_wal(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    const auto election = elect(view, state, policy);
-    if (election.winner || election.reasons.back().rule != Rule::no_primary) return;
+    const bool nobody_is_eligible = elect(view, state, policy).reasons.back().rule == Rule::no_primary;
+    if (!nobody_is_eligible) return;
 
     const auto holder = local.vote.value_or(Vote{}).holder;
     if (holder && holder != state.last_primary) return;

@@ -71,8 +71,8 @@ const Observation* healthier_standby(const DecisionContext& context) {
 // return.
 bool is_locked_out(const Observation& standby, const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    const auto backed = state.backed_since.find(standby.node.str());
-    if (backed == state.backed_since.end() || view.at < backed->second + policy.sick_after) return false;
+    const auto& name = standby.node.str();
+    if (!state.backed_since.contains(name) || view.at < state.backed_since.at(name) + policy.sick_after) return false;
 
     return word_of(standby.node, view, policy) && local.sessions && !has_session(local, agent_session(standby.node)) &&
            !streams(standby, local, policy);

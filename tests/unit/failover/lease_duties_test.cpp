@@ -472,6 +472,11 @@ TEST_F(StandbysLockedOut, AreNoneIfTheSessionsAreUnknown) {
     EXPECT_EQ(successor(), "");
 }
 
+TEST_F(StandbysLockedOut, AreNoneWhoseAgentIsConnected) {
+    b().sessions->push_back(agent_session(c().node));
+    EXPECT_EQ(successor(), "");
+}
+
 TEST_F(StandbysLockedOut, AreNoneThatStreams) {
     b().replicas.emplace(1).front().application_name = "c";
     EXPECT_EQ(successor(), "");
