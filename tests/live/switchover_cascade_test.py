@@ -48,6 +48,7 @@ class ThreeNodes(Cascade):
 class ThirdNodeWithoutAgent(DefaultCluster):
     def test_switchover_is_refused_unless_it_streams(self):
         first, (second, third) = self.primary, self.standbys
+        self.wait_for_promises()  # only then does the target need the third node, and adopt it
         self.cluster.end_agents(third)
         with Clients(self.cluster, patience=15, login_timeout=1) as clients:
             self.cluster.pgcm(first, "switchover", "--to", second.name, "--yes").expect(0)
