@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "failover/membership/change_plan.hpp"
+#include "model/agent_status.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::commands {
@@ -32,6 +35,19 @@ asio::awaitable<Result<void>> test_new_addresses(const config::Config& config, c
         if (!is_it) co_return fail(ErrorCode::refused, "the new address of " + node.str() + " leads to another server");
     }
     co_return Result<void>{};
+}
+
+bool needs_adaptive_protocol(const config::Config& config) {
+    return config.durability == config::Durability::adaptive ||
+           std::ranges::any_of(config.nodes, [](const auto& node) { return !node.tags.empty(); });
+}
+
+std::string against_absent_agents(const config::Config& current, const config::Config& target, const View& view) {
+    if (needs_adaptive_protocol(current) || !needs_adaptive_protocol(target)) return {};
+    for (const auto& node : target.nodes)
+        if (agent_version(node.name, view).empty())
+            return "the agent of " + node.name.str() + " is not connected, and may be of an earlier release of pgcm";
+    return {};
 }
 
 std::string consequences(const Policy& before, const Policy& after) {

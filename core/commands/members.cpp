@@ -257,8 +257,7 @@ class MembersCommand {
                     .tests_logins = has_new_witness() || has_new_etcd()};
         const bool has_tags = std::ranges::any_of(target_.nodes, [](const auto& node) { return !node.tags.empty(); });
         if (has_tags) planned_.needs_upgraded_agents = true;
-        if (target_.durability == config::Durability::adaptive || has_tags)
-            planned_.least_protocol = failover::protocol_with_adaptive;
+        if (needs_adaptive_protocol(target_)) planned_.least_protocol = failover::protocol_with_adaptive;
         change_.emplace(planned_);
         return {};
     }
@@ -306,7 +305,8 @@ class MembersCommand {
     Outcome check_cluster() {
         const auto deadline = clock_.now() + reload_grace_period;
         for (;;) {
-            const auto why = failover::against_request(planned_, answer_.view);
+            auto why = failover::against_request(planned_, answer_.view);
+            if (why.empty()) why = against_absent_agents(original_, target_, answer_.view);
             if (why.empty() || request_.adds) co_return Result<void>{};
             if (clock_.now() >= deadline)
                 co_return fail(ErrorCode::refused, "cannot " + answer_.action + ": " + why,

@@ -6,6 +6,7 @@
 #include <list>
 
 #include "commands/admin_client.hpp"
+#include "failover/membership/change_checks.hpp"
 #include "model/agent_status.hpp"
 #include "monitor/observer.hpp"
 #include "node/admin/key.hpp"
@@ -64,6 +65,8 @@ class RotateCommand {
     Result<void> find_nodes(const View& view) {
         const auto serving = operation::require_primary(view);
         if (!serving) return fail(serving.error());
+        if (const auto outdated = failover::outdated_agent(view, failover::protocol_with_adaptive); !outdated.empty())
+            return fail(ErrorCode::refused, outdated, "install the same version on all hosts");
 
         for (const auto* node : view.servers()) {
             if (node == *serving)
@@ -118,7 +121,8 @@ class RotateCommand {
             "The roles pgcm and replicator will get new passwords, and the cluster a new admin key. Failover stays "
             "on.\n"
             "Others that log in with these roles, such as a monitoring host, will need the new password.";
-        if (!unavailable_.empty()) text += "\nUnavailable nodes fetch them when they return: " + unavailable_ + ".";
+        if (!unavailable_.empty())
+            text += "\nUnavailable nodes fetch them when they return with pgcm 0.2.0 or later: " + unavailable_ + ".";
         return text;
     }
 

@@ -300,7 +300,7 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "RESET and pg_reload_conf(), or where the configuration file or the role sets it"},
     {AlertCode::configuration_differs,
      "the configuration of the agent of {node|another node} differs from this host's[: {there} there][, {here} here]; "
-     "make pgcm.toml the same on every host, and run `systemctl reload pgcm-watch`"},
+     "make pgcm.toml and pgcm's version the same on every host, and run `systemctl reload pgcm-watch`"},
     {AlertCode::slot_retains_wal,
      "the slot {slot|of a standby} on {node|a node} retains {retained_bytes|a lot} of WAL; start its consumer, drop it "
      "with pg_drop_replication_slot(), or set max_slot_wal_keep_size"},

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""Failovers of a strict cluster under writes while its package is upgraded from the latest release. Root."""
+"""Commands and failovers of a strict cluster while its package is upgraded from the latest release, or back. Root."""
 import time
 
 from clients import Clients, overlap
 from debian import DebianCluster
+from manual import Procedures, blocks
 from releases import LATEST, released_package
 from scenario import Scenario, main
 from upgrade_test import runs_installed_program, upgrade
@@ -16,6 +17,19 @@ class LatestRelease(DebianCluster):
             node.machine.install(released_package(LATEST))
 
 
+def fail_over(cluster, clients):
+    primary = cluster.healthy(120)
+    primary.machine.power_off()
+    clients.wait_rows(20, cluster.wait_primary(primary))
+    primary.machine.boot()
+    cluster.healthy(120)
+
+
+def wait_for_rows(cluster, clients):
+    for node in cluster:
+        until(lambda: f"{node.name} has all rows: {clients.lost(node)[:5]}", lambda: not clients.lost(node))
+
+
 class MixedReleases(Scenario):
     def make_cluster(self):
         released_package(LATEST)  # before any host runs, because it may compile
@@ -23,14 +37,27 @@ class MixedReleases(Scenario):
         cluster.init_and_join()
         return cluster
 
-    def fail_over(self, clients):
-        primary = self.cluster.healthy(120)
-        primary.machine.power_off()
-        clients.wait_rows(20, self.cluster.wait_primary(primary))
-        primary.machine.boot()
+    def test_1_what_the_latest_release_cannot_follow_is_refused(self):
         self.cluster.healthy(120)
+        upgraded, *others = self.cluster
+        upgrade(upgraded)
+        self.cluster.healthy()
+        new_keys = ("config set cluster.durability=adaptive", f"alter {upgraded.name} tags=dc=a")
 
-    def test_a_failover_after_each_upgraded_node(self):
+        def assert_refused(commands, reason):
+            for command in commands:
+                with self.subTest(command=command, reason=reason):
+                    self.assertIn(reason, upgraded.shell(f"sudo pgcm {command}").expect(5).err)
+
+        assert_refused(("rotate --yes", *new_keys), "must be upgraded")
+        for node in others:
+            node.shell("systemctl stop pgcm-watch").expect(0)
+        assert_refused(new_keys, "is not connected, and may be of an earlier release")
+        for node in others:
+            node.shell("systemctl start pgcm-watch").expect(0)
+        self.cluster.healthy()
+
+    def test_2_a_failover_after_each_upgraded_node(self):
         began = time.monotonic()
         with Clients(self.cluster, patience=15, login_timeout=1) as clients:
             for node in self.cluster:
@@ -41,11 +68,41 @@ class MixedReleases(Scenario):
                 upgraded = [row["agent_version"] != "0.1.0" for row in self.cluster.status(node)["nodes"]]
                 self.assertEqual(upgraded, [one.name <= node.name for one in self.cluster])
                 clients.wait_rows(20, primary)
-                self.fail_over(clients)
+                fail_over(self.cluster, clients)
 
-        for node in self.cluster:
-            until(lambda: f"{node.name} has all rows: {clients.lost(node)[:5]}", lambda: not clients.lost(node))
+        wait_for_rows(self.cluster, clients)
         self.assertEqual(overlap(clients.rows), 0, clients.story(began))
+
+
+class Downgrade(Procedures):
+    def make_cluster(self):
+        released_package(LATEST)  # before any host runs, because it may compile
+        cluster = DebianCluster(bare=True)
+        cluster.init_and_join()
+        return cluster
+
+    def test_a_new_cluster_by_the_manual(self):
+        (durability, alter), install = blocks("docs/operations.md", "Downgrade pgcm")
+        primary = self.cluster.healthy(120)
+        primary.shell("sudo pgcm alter p2 tags=dc=a").expect(0)
+        for setting in ("adaptive", "channel_binding"):
+            self.assertIn(setting, primary.toml.read_text())
+        postmasters = [node.postmaster() for node in self.cluster]
+
+        with Clients(self.cluster, patience=15, login_timeout=1) as clients:
+            self.enter(primary, [durability])
+            for node in self.cluster:
+                self.enter(primary, [alter.replace("p1", node.name).replace(self.cluster["p1"].address, node.address)])
+            for node in sorted(self.cluster, key=lambda one: one is primary):
+                (node.root / "tmp/pgcm_0.1.0_test.deb").write_bytes(released_package(LATEST))
+                self.enter(node, install)
+                self.assertIn("pgcm 0.1.0", node.shell("pgcm --version").out)
+                self.assertTrue(runs_installed_program(node), node.log())
+                self.assertIs(self.cluster.healthy(), primary)
+                clients.wait_rows(20, primary)
+            self.assertEqual([node.postmaster() for node in self.cluster], postmasters)
+            fail_over(self.cluster, clients)
+        wait_for_rows(self.cluster, clients)
 
 
 if __name__ == "__main__":
