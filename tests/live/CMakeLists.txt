@@ -81,12 +81,14 @@ pgcm_planned_test(upgrade_early_17 "root;micromamba" upgrade_site EarlySeventeen
 set(group backup)
 pgcm_planned_test(archive_gap root archive_gap)
 pgcm_planned_test(backup_setup root backup SetUp AsynchronousArchiving Layouts SiteProgram RotatedKey NewCluster)
+pgcm_planned_test(manual_backup hosts manual_backup)
+pgcm_planned_test(backup_upgrade root backup MajorUpgrade)
+
+set(group restore)
 pgcm_planned_test(restore root backup Restore)
 pgcm_planned_test(restore_hosts hosts restore_hosts Failovers NewCluster)
-pgcm_planned_test(manual_backup hosts manual_backup)
 pgcm_planned_test(restore_power hosts restore_hosts PowerLoss)
-pgcm_live_test(backup_17 GROUP backup NEEDS root COMMAND ${live}/matrix --only backup:Restore:NewCluster 17)
-pgcm_planned_test(backup_upgrade root backup MajorUpgrade)
+pgcm_live_test(backup_17 GROUP restore NEEDS root COMMAND ${live}/matrix --only backup:Restore:NewCluster 17)
 set_tests_properties(live_backup_17 PROPERTIES RESOURCE_LOCK default_ports)
 set_tests_properties(live_restore_hosts live_restore_power PROPERTIES TIMEOUT 1560)
 
