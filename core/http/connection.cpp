@@ -76,8 +76,9 @@ void Connection::arm(milliseconds time) {
 }
 
 void Connection::tick() {
-    if (expired_ || clients_.ticks < expires_) return;
+    if (clients_.ticks < expires_) return;
     expired_ = true;
+    // At every tick: a long write or a TLS handshake has several steps, and a cancellation between two of them is lost.
     channel_.cancel();
 }
 

@@ -65,19 +65,23 @@ TEST_F(Server, gives_up_on_a_client_that_takes_no_answer) {
     TurnSnapshot big = test::sample();
     big.view.cluster = "{\"x\":\"" + std::string(8 << 20, 'x') + "\"}";
     publisher.publish(std::move(big));
-    Limits limits = hasty();
-    limits.answer_time = 20ms;
-    HttpServer server(publisher, clock, limits);
-    const std::string address = start(server);
-    Client client(address, 4096);
-    // The server reads nothing while it writes: sending blocks until the server resets the connection.
-    const std::string more(1 << 16, 'x');
-    ASSERT_TRUE(client.send(get_status));
-    int tries = 0;
-    errno = 0;
-    while (client.send(more) && tries < 10000) ++tries;
-    EXPECT_TRUE(errno == ECONNRESET || errno == EPIPE) << errno;
-    EXPECT_EQ(Client(address).get("/heartbeat").status, 200);
+    // The longer time ends while the server waits for room. The shorter one ends between two of its first writes.
+    for (const auto answer_time : {20ms, 0ms}) {
+        Limits limits = hasty();
+        limits.tick = 1ms;
+        limits.answer_time = answer_time;
+        HttpServer server(publisher, clock, limits);
+        const std::string address = start(server);
+        Client client(address, 4096);
+        // The server reads nothing while it writes: sending blocks until the server resets the connection.
+        const std::string more(1 << 16, 'x');
+        ASSERT_TRUE(client.send(get_status));
+        int tries = 0;
+        errno = 0;
+        while (client.send(more) && tries < 10000) ++tries;
+        EXPECT_TRUE(errno == ECONNRESET || errno == EPIPE) << errno << " after " << answer_time.count() << " ms";
+        EXPECT_EQ(Client(address).get("/heartbeat").status, 200);
+    }
 }
 
 TEST_F(Server, a_new_client_replaces_the_one_that_was_idle_longest) {
