@@ -9,7 +9,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/http/read.hpp>
+#include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <boost/beast/http/write.hpp>
 #include <iomanip>
@@ -43,6 +43,7 @@ using HttpResponse = http::response<http::string_body>;
 constexpr milliseconds certificates_last = 5s;
 constexpr milliseconds longest_resumption = 20s;
 constexpr std::uint64_t max_response_bytes = 1U << 20U;
+constexpr std::size_t read_size = 4096;
 
 tl::unexpected<Failure> failure(Reach reach, std::string message, int code = 0) {
     return tl::unexpected(Failure{reach, std::move(message), code});
@@ -95,13 +96,25 @@ asio::awaitable<error_code> write_to(Socket& socket, const HttpRequest& request)
     co_return error;
 }
 
+// Not http::async_read(): in Beast 1.81 it misses a cancellation between two reads, and then waits without a deadline.
 template <class Socket>
 asio::awaitable<error_code> read_from(Socket& socket, HttpResponse& response) {
     error_code error;
     boost::beast::flat_buffer buffer;
     http::response_parser<http::string_body> parser;
     parser.body_limit(max_response_bytes);
-    co_await http::async_read(socket, buffer, parser, asio::redirect_error(asio::use_awaitable, error));
+    parser.eager(true);
+    while (!error && !parser.is_done()) {
+        const asio::mutable_buffer room = buffer.prepare(read_size);
+        const auto size = co_await socket.async_read_some(room, asio::redirect_error(asio::use_awaitable, error));
+        buffer.commit(size);
+        if (!error) {
+            buffer.consume(parser.put(buffer.data(), error));
+            if (error == http::error::need_more) error.clear();
+        } else if (error == asio::error::eof && parser.got_some()) {
+            parser.put_eof(error);
+        }
+    }
     response = parser.release();
     co_return error;
 }
