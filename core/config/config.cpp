@@ -1,5 +1,7 @@
 #include "config/config.hpp"
 
+#include <algorithm>
+
 #include "postgres/lock_keys.hpp"
 
 namespace pgcm::config {

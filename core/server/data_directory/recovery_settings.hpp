@@ -8,8 +8,8 @@ namespace pgcm::server {
 
 // A standby that reaches one of these pauses, shuts down or promotes itself.
 // Not inline: MinGW puts the copies of an array of pointers into different sections, and then fails to link.
-constexpr std::array recovery_targets{"recovery_target", "recovery_target_lsn", "recovery_target_name",
-                                      "recovery_target_time", "recovery_target_xid"};
+[[maybe_unused]] constexpr std::array recovery_targets{"recovery_target", "recovery_target_lsn", "recovery_target_name",
+                                                       "recovery_target_time", "recovery_target_xid"};
 
 // Removes the recovery targets from postgresql.auto.conf, and overrides there those that other files set, as well as a
 // promote_trigger_file that exists. The other targets are not overridden: that would defeat a later restore from a
