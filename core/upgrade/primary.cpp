@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "bootstrap/sql.hpp"
+#include "config/members.hpp"
 #include "node/local_node.hpp"
 #include "operation/held_primary.hpp"
 #include "postgres/protocol.hpp"

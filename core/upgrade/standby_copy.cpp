@@ -4,6 +4,7 @@
 
 #include <filesystem>
 
+#include "commands/commands.hpp"
 #include "node/cipher.hpp"
 #include "operation/store.hpp"
 #include "upgrade/carry_over.hpp"

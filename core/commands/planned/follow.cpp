@@ -17,7 +17,7 @@ constexpr milliseconds missing_operation_timeout = 60s;
 // Reports each state of each step once, and in order.
 class StepReporter {
   public:
-    explicit StepReporter(Progress progress) : progress_(std::move(progress)) {}
+    explicit StepReporter(operation::Progress progress) : progress_(std::move(progress)) {}
 
     bool report_changes(const operation::PlannedOperation& operation) {
         reported_.resize(operation.steps.size());
@@ -34,7 +34,7 @@ class StepReporter {
     }
 
   private:
-    Progress progress_;
+    operation::Progress progress_;
     std::vector<Step> reported_;
 };
 

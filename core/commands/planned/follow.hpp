@@ -1,11 +1,12 @@
 #pragma once
 // The operator's side of a planned operation: submits it, reports its progress, and cancels it.
+#include "operation/steps.hpp"
 #include "operation/store.hpp"
 
 namespace pgcm::commands {
 
 struct FollowOptions {
-    Progress progress{};             // may be empty
+    operation::Progress progress{};  // may be empty
     milliseconds patience{0};        // for one step; 0: ten times timing.command_timeout
     bool cancels_on_signal = false;  // otherwise a signal ends this process, and the operation continues
 };

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "commands/commands.hpp"
 #include "commands/parameter.hpp"
+#include "config/members.hpp"
 #include "failover/alerts.hpp"
 #include "failover/maintenance.hpp"
 #include "failover/manual_checks.hpp"
