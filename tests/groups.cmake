@@ -22,9 +22,9 @@ endfunction()
 # The target tests_GROUP builds what the tests of a group run.
 foreach(group default hosts manual ansible debian13 debian13_tools production wal archive liveness network membership
     planned upgrade upgrade_sites backup restore clients fleets live faults versions packages windows analysis
-    sanitizers random random_layouts fuzz mutants)
+    dev_build sanitizers random random_layouts fuzz mutants)
     add_custom_target(tests_${group})
-    if(NOT group MATCHES "windows|analysis|sanitizers|random|fuzz|mutants")
+    if(NOT group MATCHES "windows|analysis|dev_build|sanitizers|random|fuzz|mutants")
         add_dependencies(tests_${group} pgcm)
     endif()
 endforeach()
