@@ -143,9 +143,12 @@ class Rejoin(LayoutScenario):
             with contextlib.suppress(OSError):
                 return os.open(ident, os.O_WRONLY | os.O_NONBLOCK)
 
+        # The host may have been lost during a test start of its agent.
+        pid_files = "*/test-start.*/postmaster.pid"
+        stale = set(node.dir.glob(pid_files))
         self.enterContext(ThreadPoolExecutor()).submit(self.cluster.pgcm, node, "config", "check", seconds=120)
         self.addCleanup(os.close, until("the test start reads pg_ident.conf", open_pipe))
-        pid_file, = node.dir.glob("*/test-start.*/postmaster.pid")
+        pid_file, = set(node.dir.glob(pid_files)) - stale
         postmaster = pid_file.read_text().split()[0]
         checker = int(Path(f"/proc/{postmaster}/stat").read_text().split()[3])
         signal_all([checker], signal.SIGSTOP)
