@@ -20,9 +20,10 @@ function(pgcm_test name)
 endfunction()
 
 # The target tests_GROUP builds what the tests of a group run.
-foreach(group default hosts manual ansible debian13 debian13_tools production wal archive liveness network membership
-    planned upgrade upgrade_sites backup restore clients fleets live faults versions packages windows analysis
-    dev_build sanitizers random random_layouts fuzz mutants)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/groups.txt)
+file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/groups.txt group_rows REGEX "^[a-z]")
+foreach(row IN LISTS group_rows)
+    string(REGEX MATCH "^[^ ]+" group "${row}")
     add_custom_target(tests_${group})
     if(NOT group MATCHES "windows|analysis|dev_build|sanitizers|random|fuzz|mutants")
         add_dependencies(tests_${group} pgcm)

@@ -37,11 +37,11 @@ set_tests_properties(live_slow_archive PROPERTIES TIMEOUT 1560)  # each case set
 
 set(liveness old_promises repair resume slot_copies stuck_server)
 pgcm_live_files(liveness ${liveness})
-pgcm_live_files(liveness own_files NEEDS root)
-pgcm_live_test(removal GROUP liveness NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
-
 pgcm_live_files(liveness mixed_releases NEEDS hosts)
 set_tests_properties(live_mixed_releases PROPERTIES RUN_SERIAL TRUE)  # it builds the latest release
+
+pgcm_live_files(rejoin own_files NEEDS root)
+pgcm_live_test(removal GROUP rejoin NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
 
 pgcm_live_files(network link_outage networks new_addresses packet_loss slow_network without_promises NEEDS root)
 
@@ -151,12 +151,14 @@ function(pgcm_debian13_test group file)
     set_tests_properties(live_debian13_${file} PROPERTIES FIXTURES_REQUIRED debian13)
 endfunction()
 # The groups hosts and manual, without what installs a program that was built for Debian 12.
-foreach(file reboot shutdown package manual_operations bootstrap_hosts sudo newcomer life ordinary manual_monitoring
-    manual_scripting)
+foreach(file reboot shutdown package bootstrap_hosts sudo life ordinary)
     pgcm_debian13_test(debian13 ${file})
 endforeach()
-pgcm_debian13_test(debian13 manual_setup NewCluster Adoption)
 set_tests_properties(live_debian13_reboot PROPERTIES RUN_SERIAL TRUE)
+foreach(file newcomer manual_operations manual_monitoring manual_scripting)
+    pgcm_debian13_test(debian13_manual ${file})
+endforeach()
+pgcm_debian13_test(debian13_manual manual_setup NewCluster Adoption)
 pgcm_debian13_test(debian13_tools planned_hosts Routine)
 pgcm_debian13_test(debian13_tools manual_planned)
 pgcm_debian13_test(debian13_tools etcd_hosts)

@@ -43,7 +43,7 @@ class Tiers(unittest.TestCase):
         return run("ctest", *options, cwd=self.folder)
 
     def test_every_test_is_in_one_group_of_the_runner(self):
-        groups = set(re.search(r"all_groups=\(([^)]*)\)", (TESTS / "run").read_text()).group(1).split())
+        groups = set(run(TESTS / "run", "--help").stdout.partition("Groups:")[2].split())
         tests = json.loads(self.ctest(f'subdirs("{os.environ["PGCM_BUILD"]}")', "--show-only=json-v1").stdout)["tests"]
         for test in tests:
             labels = next((one["value"] for one in test["properties"] if one["name"] == "LABELS"), [])
