@@ -86,6 +86,9 @@ class Cluster(OnWindows):
             right = all(one.get("verdict") == "healthy" for one in told) and len(leads) == 1
             return right and (primary is None or leads == {primary.name}) and next(iter(leads))
         name = until(lambda: f"healthy: {[node.status().get('alerts') for node in self.nodes]}\n{self.told()}", found, 180)
+        # The agents' own verdict omits the alerts of their first seconds, when a failover would not work yet.
+        waited = self.windows.pgcm("-c", self.nodes[0].dir / "pgcm.toml", "--timeout", "90s", "status", "--wait")
+        self.assertEqual(waited.returncode, 0, f"{waited.stdout}\n{waited.stderr}\n{self.told()}")
         return next(node for node in self.nodes if node.name == name)
 
     def test_a_crash_a_switchover_and_the_way_back(self):
@@ -93,7 +96,7 @@ class Cluster(OnWindows):
         for node in self.nodes:
             node.start_agent()
         old = self.healthy(self.nodes[0])
-        old.sql("CREATE TABLE kept AS SELECT 1 AS row")
+        self.assertIsNotNone(old.sql("CREATE TABLE kept AS SELECT 1 AS row"))
 
         old.lose()
         new = until(self.told, lambda: next((node for node in self.nodes[1:] if node.role() == "primary"), None), 180)
