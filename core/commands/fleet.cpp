@@ -63,6 +63,17 @@ bool has_late_server(const View& view) {
            std::ranges::any_of(view.witnesses, is_late);
 }
 
+// With enough time for a busy host. Returns the configuration with a newer membership, if this probe finds one.
+asio::awaitable<std::optional<config::Config>> probe_again(config::Config config, const Clock& clock, View& view,
+                                                           milliseconds slowest) {
+    config.policy.probe_timeout = std::max(config.policy.probe_timeout, 2 * slowest);
+    const auto executor = co_await asio::this_coro::executor;
+    monitor::Observer observer(executor, config, clock);
+    co_await observer.prober().look_once(false);
+    view = observer.view();
+    co_return co_await load_newer_membership(config, view, observer.prober());
+}
+
 // `policy` becomes that of the current membership. `slowest`: the longest successful probe of all clusters so far.
 asio::awaitable<void> probe_servers(const config::Config& config, const Clock& clock, View& view, Policy& policy,
                                     milliseconds& slowest) {
@@ -74,16 +85,17 @@ asio::awaitable<void> probe_servers(const config::Config& config, const Clock& c
         if (node->reach == Reach::accepting) slowest = std::max(slowest, std::chrono::ceil<milliseconds>(node->took));
 
     auto newer = co_await load_newer_membership(config, view, observer.prober());
-    auto current = std::move(newer).value_or(config);
+    const auto current = std::move(newer).value_or(config);
     policy = current.policy;
     // If other answers were nearly late too, this host is busy, which is no problem of the cluster. Otherwise a second
     // probe of a frozen server would only hold up the table.
     const bool host_is_busy = slowest > config.policy.probe_timeout * 2 / 3;
     if ((has_late_server(view) && host_is_busy) || !probes_the_same(config, current)) {
-        current.policy.probe_timeout = std::max(current.policy.probe_timeout, 2 * slowest);
-        monitor::Observer again(executor, current, clock);
-        co_await again.prober().look_once(false);
-        view = again.view();
+        // If the first probe reached no server, only the second one finds the membership.
+        const auto newest = co_await probe_again(current, clock, view, slowest);
+        if (!newest) co_return;
+        policy = newest->policy;
+        if (!probes_the_same(current, *newest)) co_await probe_again(*newest, clock, view, slowest);
     } else if (std::ranges::any_of(failover::assess(view, policy), failover::is_caused_by_reload, &Alert::code)) {
         asio::steady_timer pause(executor, 100ms);
         co_await pause.async_wait(asio::use_awaitable);

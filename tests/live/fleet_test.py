@@ -6,6 +6,7 @@ With PGCM_PICTURES=FOLDER, the page's screenshots are saved there.
 import os
 import signal
 import socket
+import threading
 
 from browser import Browser
 from browser_test import CONTRAST
@@ -108,6 +109,22 @@ class Fleet(Scenario):
         (self.directory.path / "billing.toml").rename(self.directory.path / "invoices.toml")
         self.reload("listening on")
         self.wait_served(("invoices", "healthy"), ("orders", "healthy"))
+
+    def hold_logins(self, node, seconds):
+        postmaster = node.postmaster()
+        os.kill(postmaster, signal.SIGSTOP)
+        release = threading.Timer(seconds, os.kill, (postmaster, signal.SIGCONT))
+        release.start()
+        self.addCleanup(release.join)
+
+    def test_membership_is_followed_after_a_late_first_probe(self):
+        self.directory.add("orders", self.cluster, source=self.cluster["p1"])
+        self.hold_logins(self.other["p2"], 5.3)  # nearly late, as on a busy host, so a late server gets a second probe
+        self.hold_logins(self.cluster["p1"], 8)
+        rows = self.directory.pgcm("--timeout", "6s", "status").json["clusters"]
+        orders = next(row for row in rows if row["name"] == "orders")
+        self.assertEqual(orders["accepting"], 3, orders)
+        self.assertNotIn("configuration_differs", [alert["code"] for alert in orders["alerts"]])
 
     def test_metrics_are_valid_with_any_file_name(self):
         for name in (ODD, "two\nlines", "two lines", "not-utf8-\udcff"):
