@@ -1,13 +1,17 @@
 #include "node/journal_writer.hpp"
 
-#include <filesystem>
-
 #include "os/files.hpp"
 
 namespace pgcm::node {
 namespace {
 
 constexpr std::uintmax_t largest_journal = 16u << 20;
+
+void rotate_journal(const std::string& state_dir) {
+    const auto path = journal_path(state_dir);
+    if (facts_of(path).value_or(FileFacts{}).size > largest_journal)
+        (void)rename_unsynced(path, older_journal_path(state_dir));
+}
 
 }  // namespace
 
@@ -20,11 +24,13 @@ std::string older_journal_path(const std::string& state_dir) {
 }
 
 Result<void> append_to_journal(const std::string& state_dir, const std::string& line) {
-    const auto path = journal_path(state_dir);
-    std::error_code ignored;
-    if (std::filesystem::file_size(path, ignored) > largest_journal && !ignored)
-        std::filesystem::rename(path, older_journal_path(state_dir), ignored);
-    return append_line(path, line);
+    rotate_journal(state_dir);
+    return append_line(journal_path(state_dir), line);
+}
+
+Result<void> append_to_journal_unsynced(const std::string& state_dir, const std::string& line) {
+    rotate_journal(state_dir);
+    return append_line_unsynced(journal_path(state_dir), line);
 }
 
 JournalWriter::JournalWriter(DiskWriter& disk, const Clock& clock, std::string state_dir)
@@ -41,7 +47,8 @@ void JournalWriter::did(OperationEvent event) {
 }
 
 void JournalWriter::write(std::string line) {
-    disk_.submit([directory = state_dir_, line = std::move(line)] { (void)append_to_journal(directory, line); });
+    disk_.submit(
+        [directory = state_dir_, line = std::move(line)] { (void)append_to_journal_unsynced(directory, line); });
 }
 
 }  // namespace pgcm::node

@@ -10,8 +10,10 @@ namespace pgcm::node {
 std::string journal_path(const std::string& state_dir);
 std::string older_journal_path(const std::string& state_dir);
 
-// Adds a line; a large journal is put aside first, over the one before. Blocks.
+// Adds a line and syncs it; a large journal is put aside first, over the one before. Blocks.
 Result<void> append_to_journal(const std::string& state_dir, const std::string& line);
+// For the agent and the steps of a planned operation, where a sync would delay the lease or lengthen an outage.
+Result<void> append_to_journal_unsynced(const std::string& state_dir, const std::string& line);
 
 class JournalWriter {
   public:

@@ -8,6 +8,7 @@
 #include "os/files.hpp"
 #include "os/ownership.hpp"
 #include "os/server_processes.hpp"
+#include "os/sync.hpp"
 #include "output/document.hpp"
 #include "postgres/role_settings.hpp"
 
@@ -68,11 +69,12 @@ bool read_list(const ordered_json& list, std::vector<failover::LeaseRecord::Kept
 }  // namespace
 
 Result<void> prepare_state_dir(const std::string& directory) {
-    std::error_code error;
-    std::filesystem::create_directories(directory, error);
-    if (!std::filesystem::is_directory(directory))
-        return fail("could not create the state directory " + directory + ": " + error.message(),
+    const auto made = make_directories(directory, 0777);
+    if (!made || facts_of(directory).value_or(FileFacts{}).kind != FileKind::directory) {
+        const auto cause = made ? "Not a directory" : made.error().what.substr(made.error().what.rfind(": ") + 2);
+        return fail("could not create the state directory " + directory + ": " + cause,
                     "create it for the user that runs pgcm, or set [state] dir");
+    }
     // Run as root, earlier releases created these files for root.
     give_to_directory_owner(directory, {"watch.lock", "operation.lock", "state.json", "lease.json", "resumed.json",
                                         "members.json", "operation.json", "journal.ndjson", "journal.ndjson.1"});
@@ -160,8 +162,12 @@ Result<void> store_lease_file(const std::string& directory, const std::string& d
     const auto path = directory + "/lease.json";
     auto text = document;
     text.resize(std::max(text.size(), page), ' ');
-    if (text.size() == page && overwrite(path, text)) return {};
+    if (text.size() == page && overwrite_unsynced(path, text)) return {};
     return write_unsynced(path, text);
+}
+
+Result<void> sync_lease_file(const std::string& directory) {
+    return sync_entry(directory + "/lease.json");
 }
 
 // --- resumed.json

@@ -38,6 +38,7 @@ LeaseFileContent load_lease_file(const std::string& directory, const std::string
 Result<void> forget_lease_file(const std::string& directory);
 // A reader finds either the old or the new text. Blocks.
 Result<void> store_lease_file(const std::string& directory, const std::string& document);
+Result<void> sync_lease_file(const std::string& directory);
 
 // --- archive.json: see agent/archive_position.hpp
 

@@ -85,7 +85,7 @@ void record_in_history(const config::Config& config, const PlannedOperation& ope
     const OperationEvent event{
         SystemClock{}.wall(), *config.local, std::string{name_of(operation.kind)}, {}, state, step.took,
         std::move(text),      operation.by};
-    (void)node::append_to_journal(config.state_dir, output::write_event(event));
+    (void)node::append_to_journal_unsynced(config.state_dir, output::write_event(event));
 }
 
 }  // namespace pgcm::operation

@@ -5,11 +5,16 @@
 #include <filesystem>
 
 #include "os/files.hpp"
+#include "os/sync.hpp"
 
 namespace pgcm {
 
 Result<void> transfer_file(const std::string& from, const std::string& to, FileTransfer method) {
-    if (method == FileTransfer::clone) return clone_file(from, to);
+    return transfer_file_unsynced(from, to, method).and_then([&] { return sync_entry(to); });
+}
+
+Result<void> transfer_file_unsynced(const std::string& from, const std::string& to, FileTransfer method) {
+    if (method == FileTransfer::clone) return clone_file_unsynced(from, to);
 
     const bool links = method == FileTransfer::link;
     std::error_code error;
@@ -19,6 +24,15 @@ Result<void> transfer_file(const std::string& from, const std::string& to, FileT
         std::filesystem::copy_file(from, to, error);
     if (!error) return {};
     return fail(fmt::format("could not {} {} to {}: {}", links ? "link" : "copy", from, to, error.message()));
+}
+
+Result<void> copy_durably(const std::string& from, const std::string& to) {
+    std::error_code error;
+    std::filesystem::copy(from, to, std::filesystem::copy_options::recursive, error);
+    if (!error && std::filesystem::is_regular_file(to, error))
+        std::filesystem::last_write_time(to, std::filesystem::last_write_time(from, error), error);
+    if (error) return fail(fmt::format("cannot copy {} to {}: {}", from, to, error.message()));
+    return sync_tree(to);
 }
 
 std::string existing_parent(std::string path) {

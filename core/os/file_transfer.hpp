@@ -10,9 +10,13 @@ namespace pgcm {
 // `clone` is a reflink: the two files share their blocks until one is written. After `link` they are one file.
 enum class FileTransfer { clone, link, copy };
 
-// `to` must not exist. Nothing is synced.
+// `to` must not exist. It is on disk when the call returns.
 Result<void> transfer_file(const std::string& from, const std::string& to, FileTransfer method);
-Result<void> clone_file(const std::string& from, const std::string& to);
+// For many files, which the caller syncs together (sync.hpp).
+Result<void> transfer_file_unsynced(const std::string& from, const std::string& to, FileTransfer method);
+Result<void> clone_file_unsynced(const std::string& from, const std::string& to);
+// Copies a file with its modification time, or the contents of a directory, and syncs the copy. Follows symbolic links.
+Result<void> copy_durably(const std::string& from, const std::string& to);
 
 // The path itself, or else the nearest directory above it that exists.
 std::string existing_parent(std::string path);

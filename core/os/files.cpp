@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
+
+#include "os/sync.hpp"
 
 namespace pgcm {
 
@@ -28,10 +31,67 @@ Result<void> remove_file(const std::string& path) {
     const auto there = exists(path);
     if (!there) return fail(there.error());
     if (!*there) return {};
+    return remove_file_unsynced(path).and_then([&] { return sync_directory(parent_of(path)); });
+}
+
+Result<void> remove_file_unsynced(const std::string& path) {
     std::error_code error;
     fs::remove(path, error);
     if (error) return fail("cannot remove " + path + ": " + error.message());
-    return sync_directory(parent_of(path));
+    return {};
+}
+
+Result<void> append_line(const std::string& path, const std::string& line) {
+    return append_line_unsynced(path, line).and_then([&] { return sync_entry(real_place(path)); });
+}
+
+Result<void> append_unsynced(const std::string& path, const std::string& bytes, std::uint32_t mode) {
+    const AsOwner owner{parent_of(path)};
+    std::ofstream file{path, std::ios::binary | std::ios::app};
+    if (!file) return fail(system_error("cannot open", path, errno));
+    std::error_code error;
+    fs::permissions(path, static_cast<fs::perms>(mode), error);
+    if (error) return fail("cannot set the mode of " + path + ": " + error.message());
+
+    file << bytes;
+    file.close();
+    if (!file) return fail(system_error("cannot write", path, errno));
+    return {};
+}
+
+Result<void> rename_durably(const std::string& old_path, const std::string& new_path) {
+    // If another program wrote the file, a power loss could leave the new name with an empty one.
+    if (auto synced = sync_file(old_path); !synced) return synced;
+    if (auto renamed = rename_unsynced(old_path, new_path); !renamed) return renamed;
+    if (auto synced = sync_directory(parent_of(new_path)); !synced) return synced;
+    if (parent_of(old_path) == parent_of(new_path)) return {};
+    return sync_directory(parent_of(old_path));
+}
+
+Result<void> make_directory(const std::string& path, std::uint32_t mode) {
+    if (exists(path).value_or(false)) return {};
+    return make_directory_unsynced(path, mode).and_then([&] { return sync_entry(path); });
+}
+
+Result<void> set_mode(const std::string& path, std::uint32_t mode) {
+    std::error_code error;
+    fs::permissions(path, static_cast<fs::perms>(mode), error);
+    if (error) return fail("cannot set the mode of " + path + ": " + error.message());
+    return sync_file(real_place(path));
+}
+
+Result<void> make_symlink(const std::string& target, const std::string& link) {
+    return make_symlink_unsynced(target, link).and_then([&] { return sync_entry(link); });
+}
+
+Result<void> make_symlink_unsynced(const std::string& target, const std::string& link) {
+    std::error_code error;
+    if (fs::is_directory(fs::path{parent_of(link)} / target, error))  // Windows has two kinds
+        fs::create_directory_symlink(target, link, error);
+    else
+        fs::create_symlink(target, link, error);
+    if (error) return fail("cannot create the symbolic link " + link + ": " + error.message());
+    return {};
 }
 
 Result<bool> exists(const std::string& path) {

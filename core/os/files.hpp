@@ -1,5 +1,7 @@
 #pragma once
 // Files whose loss would hurt: written whole or not at all, and on disk before the call returns.
+// That holds for every change of contents, name, owner or mode, except by the functions named "unsynced". A call that
+// finds nothing to change syncs nothing.
 // Everything here blocks; it is for the child that looks after the data directory, never for the loop.
 #include <cstdint>
 #include <optional>
@@ -60,15 +62,11 @@ Result<std::optional<std::string>> read_file(const std::string& path);
 // none are given the directory's owner (when we are root) and `new_mode`.
 Result<void> write_file(const std::string& path, const std::string& text,
                         const std::optional<Ownership>& ownership = std::nullopt, std::uint32_t new_mode = 0600);
-// The same without a sync, for files that may be lost.
-Result<void> write_unsynced(const std::string& path, const std::string& text);
-// Adds one line, on a new line where the last one was cut short. Not synced.
+// Adds one line, on a new line where the last one was cut short.
 Result<void> append_line(const std::string& path, const std::string& line);
-// Over the text of a file of our own that has just this size, which is no new file for the disk. False: there is none.
-bool overwrite(const std::string& path, const std::string& text);
-// On disk before it returns. Only a file takes the place of what is there.
+// Syncs the file first, but not the files in a directory. Only a file takes the place of what is there.
 Result<void> rename_durably(const std::string& old_path, const std::string& new_path);
-// Not being there is fine. The directory is synced.
+// Also an empty directory. Not being there is fine.
 Result<void> remove_file(const std::string& path);
 Result<void> sync_directory(const std::string& path);
 // Never follows a symbolic link. Not being there is fine.
@@ -79,6 +77,22 @@ Result<void> make_directory(const std::string& path, std::uint32_t mode = 0700);
 Result<void> make_directories(const std::string& path, std::uint32_t mode = 0700);
 // To another user, who must also get there through the directory above.
 Result<void> give_away(const std::string& directory, const Account& to);
+// Follows a symbolic link.
+Result<void> set_mode(const std::string& path, std::uint32_t mode);
+// `link` must not exist.
+Result<void> make_symlink(const std::string& target, const std::string& link);
+
+// For what a power loss may take, or what the caller syncs afterwards as a whole (sync.hpp).
+Result<void> write_unsynced(const std::string& path, const std::string& text);
+Result<void> append_line_unsynced(const std::string& path, const std::string& line);
+// Adds the bytes to a file, which may be new, and gives it that mode.
+Result<void> append_unsynced(const std::string& path, const std::string& bytes, std::uint32_t mode = 0600);
+// Over the text of a file of our own that has just this size, which is no new file for the disk. False: there is none.
+bool overwrite_unsynced(const std::string& path, const std::string& text);
+Result<void> rename_unsynced(const std::string& old_path, const std::string& new_path);
+Result<void> remove_file_unsynced(const std::string& path);
+Result<void> make_directory_unsynced(const std::string& path, std::uint32_t mode = 0700);
+Result<void> make_symlink_unsynced(const std::string& target, const std::string& link);
 
 // False only when the system says that nothing is there; a doubt is an Error.
 Result<bool> exists(const std::string& path);

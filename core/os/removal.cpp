@@ -5,6 +5,7 @@
 #include <set>
 
 #include "os/files.hpp"
+#include "os/sync.hpp"
 
 namespace pgcm {
 namespace {
@@ -19,7 +20,12 @@ class TreeRemoval {
         }
     }
 
-    Paths kept() const { return kept_; }
+    // Syncs the remaining directories that have lost an entry, and returns what was kept.
+    Result<Paths> finish() const {
+        for (const auto& directory : changed_)
+            if (auto synced = sync_file(directory.string()); !synced) return fail(synced.error());
+        return kept_;
+    }
 
     Result<void> remove(const std::filesystem::path& path) {
         std::error_code error;
@@ -34,7 +40,10 @@ class TreeRemoval {
         if (kept_.size() > kept_before || on_the_way_.contains(path)) return {};
 
         std::filesystem::remove(path, error);
-        return error ? failure(path, error) : Result<void>{};
+        if (error) return failure(path, error);
+        changed_.erase(path);
+        changed_.insert(path.parent_path());
+        return {};
     }
 
     Result<void> remove_contents(const std::filesystem::path& directory) {
@@ -81,7 +90,7 @@ class TreeRemoval {
         return at;
     }
 
-    std::set<std::filesystem::path> mounts_, used_, on_the_way_;
+    std::set<std::filesystem::path> mounts_, used_, on_the_way_, changed_;
     Paths kept_;
 };
 
@@ -92,16 +101,16 @@ Result<Paths> remove_unused(const std::string& path, const Paths& in_use) {
     if (name.empty() || name == "." || name == "..") return fail("cannot remove \"" + path + "\": it has no name");
 
     TreeRemoval removal{in_use};
-    return removal.remove(std::filesystem::path{resolved_path(parent_of(path))} / name).map([&] {
-        return removal.kept();
+    return removal.remove(std::filesystem::path{resolved_path(parent_of(path))} / name).and_then([&] {
+        return removal.finish();
     });
 }
 
 Result<Paths> empty_directory(const std::string& directory, const Paths& in_use) {
     const auto place = resolved_path(directory);
     TreeRemoval removal{in_use};
-    return removal.remove_contents(place).and_then([&] { return sync_directory(place); }).map([&] {
-        return removal.kept();
+    return removal.remove_contents(place).and_then([&] { return sync_directory(place); }).and_then([&] {
+        return removal.finish();
     });
 }
 

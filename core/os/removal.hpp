@@ -13,7 +13,7 @@ using Paths = std::vector<std::string>;
 //   - every mount point with its contents, also a bind mount;
 //   - what a path of `in_use` leads to, under any name, with its contents;
 //   - the directories and symbolic links on the way there.
-// Returns the mount points and used places that it kept. A missing `path` is no error.
+// Returns the mount points and used places that it kept. A missing `path` is no error. The removal is synced.
 Result<Paths> remove_unused(const std::string& path, const Paths& in_use);
 // The same for the contents of a directory, which may be a mount point.
 Result<Paths> empty_directory(const std::string& directory, const Paths& in_use);

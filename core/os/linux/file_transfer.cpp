@@ -9,7 +9,7 @@
 
 namespace pgcm {
 
-Result<void> clone_file(const std::string& from, const std::string& to) {
+Result<void> clone_file_unsynced(const std::string& from, const std::string& to) {
     const Descriptor source{::open(from.c_str(), O_RDONLY | O_CLOEXEC)};
     struct stat status {};
     if (!source || ::fstat(source.get(), &status) != 0) return fail(system_error("could not open", from, errno));

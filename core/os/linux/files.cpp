@@ -11,6 +11,7 @@
 #include "os/linux/descriptor.hpp"
 #include "os/ownership.hpp"
 #include "os/reserve.hpp"
+#include "os/sync.hpp"
 
 namespace pgcm {
 namespace {
@@ -162,6 +163,7 @@ void give_to_directory_owner(const std::string& directory, const std::vector<std
         if (!plain_file && !S_ISDIR(facts.st_mode)) continue;
         // If this fails, opening the file reports the error.
         if (::fchownat(entry.get(), "", owner.st_uid, owner.st_gid, AT_EMPTY_PATH) != 0) return;
+        (void)sync_file(directory + "/" + name);
     }
 }
 
@@ -172,7 +174,7 @@ static bool ends_in_a_line(int file) {
     return size <= 0 || ::pread(file, &last, 1, size - 1) != 1 || last == '\n';
 }
 
-Result<void> append_line(const std::string& path, const std::string& line) {
+Result<void> append_line_unsynced(const std::string& path, const std::string& line) {
     const AsOwner owner{parent_of(path)};
     const Descriptor file{::open(path.c_str(), O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0640)};
     if (!file) return fail(system_error("cannot open", path, errno));
@@ -181,7 +183,7 @@ Result<void> append_line(const std::string& path, const std::string& line) {
     return {};
 }
 
-bool overwrite(const std::string& path, const std::string& text) {
+bool overwrite_unsynced(const std::string& path, const std::string& text) {
     const AsOwner owner{parent_of(path)};
     const Descriptor file{::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW)};
     struct stat facts {};
@@ -191,24 +193,30 @@ bool overwrite(const std::string& path, const std::string& text) {
     return ::pwrite(file.get(), text.data(), text.size(), 0) == size;
 }
 
-Result<void> rename_durably(const std::string& old_path, const std::string& new_path) {
+Result<void> rename_unsynced(const std::string& old_path, const std::string& new_path) {
     if (::rename(old_path.c_str(), new_path.c_str()) != 0)
         return fail(system_error(fmt::format("cannot rename {} to", old_path), new_path, errno));
-    return sync_directory(parent_of(new_path));
-}
-
-Result<void> give_away(const std::string& directory, const Account& to) {
-    if (::lchown(directory.c_str(), to.user, to.group) != 0)
-        return fail(system_error("cannot give away", directory, errno));
-    const auto parent = parent_of(directory);
-    struct stat facts {};
-    if (::stat(parent.c_str(), &facts) != 0) return fail(system_error("cannot look at", parent, errno));
-    if ((facts.st_mode & S_IXOTH) == 0 && ::chmod(parent.c_str(), (facts.st_mode & 07777U) | S_IXOTH) != 0)
-        return fail(system_error("cannot open for the server's user:", parent, errno));
     return {};
 }
 
-Result<void> make_directory(const std::string& path, std::uint32_t mode) {
+Result<void> give_away(const std::string& directory, const Account& to) {
+    const auto before = facts_of(directory, Links::themselves);
+    if (!before || before->ownership.user != to.user || before->ownership.group != to.group) {
+        if (::lchown(directory.c_str(), to.user, to.group) != 0)
+            return fail(system_error("cannot give away", directory, errno));
+        if (auto synced = sync_file(directory); !synced) return synced;
+    }
+
+    const auto parent = parent_of(directory);
+    struct stat facts {};
+    if (::stat(parent.c_str(), &facts) != 0) return fail(system_error("cannot look at", parent, errno));
+    if ((facts.st_mode & S_IXOTH) != 0) return {};
+    if (::chmod(parent.c_str(), (facts.st_mode & 07777U) | S_IXOTH) != 0)
+        return fail(system_error("cannot open for the server's user:", parent, errno));
+    return sync_directory(parent);
+}
+
+Result<void> make_directory_unsynced(const std::string& path, std::uint32_t mode) {
     if (::mkdir(path.c_str(), mode) != 0 && errno != EEXIST) return fail(system_error("cannot make", path, errno));
     return {};
 }

@@ -4,7 +4,7 @@
 
 namespace pgcm {
 
-Result<void> clone_file(const std::string& from, const std::string& /*to*/) {
+Result<void> clone_file_unsynced(const std::string& from, const std::string& /*to*/) {
     return fail("could not clone " + from + ": not supported on Windows");
 }
 

@@ -141,7 +141,7 @@ bool rewrite_in_place(const std::string& path, const std::string& text) {
 
 void give_to_directory_owner(const std::string& /*directory*/, const std::vector<std::string>& /*names*/) {}
 
-Result<void> append_line(const std::string& path, const std::string& line) {
+Result<void> append_line_unsynced(const std::string& path, const std::string& line) {
     const auto file = open(path, GENERIC_READ | FILE_APPEND_DATA, OPEN_ALWAYS);
     if (!file) return fail(trouble("cannot open", path));
     char last = '\n';
@@ -152,14 +152,14 @@ Result<void> append_line(const std::string& path, const std::string& line) {
     return {};
 }
 
-bool overwrite(const std::string& path, const std::string& text) {
+bool overwrite_unsynced(const std::string& path, const std::string& text) {
     const auto file = open(path, GENERIC_WRITE, OPEN_EXISTING);
     LARGE_INTEGER size{};
     if (!file || ::GetFileSizeEx(file.get(), &size) == 0) return false;
     return size.QuadPart == static_cast<LONGLONG>(text.size()) && write_all(file, text);
 }
 
-Result<void> rename_durably(const std::string& old_path, const std::string& new_path) {
+Result<void> rename_unsynced(const std::string& old_path, const std::string& new_path) {
     if (!move_over(old_path, new_path, MOVEFILE_REPLACE_EXISTING))
         return fail(trouble(fmt::format("cannot rename {} to", old_path), new_path));
     return {};
@@ -170,7 +170,7 @@ Result<void> sync_directory(const std::string& /*path*/) {
     return {};
 }
 
-Result<void> make_directory(const std::string& path, std::uint32_t /*mode*/) {
+Result<void> make_directory_unsynced(const std::string& path, std::uint32_t /*mode*/) {
     if (::CreateDirectoryA(path.c_str(), nullptr) == 0 && ::GetLastError() != ERROR_ALREADY_EXISTS)
         return fail(trouble("cannot make", path));
     return {};
