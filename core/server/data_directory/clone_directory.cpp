@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <filesystem>
 
 #include "os/clock.hpp"
+#include "os/file_transfer.hpp"
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
 #include "server/data_directory/mounted_swap.hpp"
@@ -114,15 +114,10 @@ std::string wal_place_for_clone(const ServerFiles& place, const std::string& wal
 Result<void> move_wal(const std::string& directory, const std::string& to) {
     const auto wal = directory + "/pg_wal";
     if (is_link(wal)) return {};
-    std::error_code error;
-    std::filesystem::create_directories(to, error);
-    if (!error) std::filesystem::copy(wal, to, std::filesystem::copy_options::recursive, error);
-    if (error) return fail(fmt::format("cannot copy {} to {}: {}", wal, to, error.message()));
-    std::filesystem::permissions(to, std::filesystem::perms::owner_all, error);
-    if (auto removed = remove_tree(wal); !removed) return removed;
-    std::filesystem::create_directory_symlink(to, wal, error);
-    if (error) return fail(fmt::format("could not create the symbolic link {}: {}", wal, error.message()));
-    return sync_directory(directory);
+    if (auto made = make_directories(to); !made) return made;
+    if (auto copied = copy_durably(wal, to); !copied) return copied;
+    (void)set_mode(to, 0700);  // an existing directory may belong to another user
+    return remove_tree(wal).and_then([&] { return make_symlink(to, wal); });
 }
 
 std::string clone_path(const ServerFiles& place) {
@@ -213,8 +208,6 @@ Result<int> discard_old(const ServerFiles& place, bool keep_first) {
     if (keep_first && !found->empty()) found->erase(found->begin());
     for (const auto& path : *found)
         if (auto removed = remove_copy(place, path); !removed) return fail(removed.error());
-    if (!found->empty())
-        if (auto synced = sync_directory(parent_of(found->front())); !synced) return fail(synced.error());
     return static_cast<int>(found->size());
 }
 
@@ -243,7 +236,9 @@ Result<void> swap_side_copies(const ServerFiles& place, const std::string& incom
     const auto is_waiting = exists(from), has_left = exists(to);
     if (!is_waiting || !has_left) return fail(is_waiting ? has_left.error() : is_waiting.error());
     const bool is_inside = is_mount_point(data_dir);
-    if (!*is_waiting && *has_left && !(is_inside && is_mounted_swap_unfinished(data_dir))) return {};
+    const bool is_complete = !*is_waiting && *has_left && !(is_inside && is_mounted_swap_unfinished(data_dir));
+    // An earlier call may have been killed between its last rename and the sync.
+    if (is_complete) return sync_directory(parent_of(to));
     if (!*is_waiting && !is_inside) return fail("there is no copy at " + from);
 
     auto done = refuse_if_running(place);

@@ -4,11 +4,13 @@
 
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
+#include "os/sync.hpp"
 #include "server/data_directory/auto_conf.hpp"
 #include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/own_files.hpp"
 #include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/runtime_files.hpp"
+#include "server/data_directory/used_places.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -141,6 +143,15 @@ Result<void> prepare_return(const ServerFiles& place, const Upstream& upstream) 
 
 Result<void> clear_signals(const std::string& data_dir) {
     return remove_files(data_dir, {"standby.signal", "recovery.signal"});
+}
+
+Result<void> sync_data_directory(const std::string& directory) {
+    auto trees = tablespace_links(directory);
+    if (const auto wal = directory + "/pg_wal"; is_link(wal)) trees.push_back(wal);
+    trees.push_back(directory);
+    for (const auto& tree : trees)
+        if (auto synced = sync_tree(tree); !synced) return synced;
+    return {};
 }
 
 Result<void> mark_rewinding(const ServerFiles& place, const std::string& why) {

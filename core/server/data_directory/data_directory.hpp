@@ -109,6 +109,10 @@ Result<void> prepare_return(const ServerFiles& place, const Upstream& upstream);
 // standby.signal and recovery.signal removed: a single-user server refuses to recover with them (FACTS.md 17).
 Result<void> clear_signals(const std::string& data_dir);
 
+// Puts a data directory or a copy on disk with its tablespaces and pg_wal, wherever their links lead. Call it after
+// another program has written there, and before a record says so. Does nothing for a directory that pgcm cannot see.
+Result<void> sync_data_directory(const std::string& directory);
+
 // The durable mark that a pg_rewind, or a clone in place, has begun and not ended. It is in the state directory, and
 // beside the data directory where that may be written.
 Result<void> mark_rewinding(const ServerFiles& place, const std::string& why);

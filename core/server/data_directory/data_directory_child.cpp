@@ -230,6 +230,9 @@ asio::awaitable<Result<void>> DataDirectory::set_parameters(Parameters parameter
 asio::awaitable<Result<void>> DataDirectory::reset_parameter(std::string name) {
     return call(change(), remove_from_auto_conf, settings_.data_dir, std::move(name));
 }
+asio::awaitable<Result<void>> DataDirectory::sync_data_directory(std::string directory) {
+    return call(long_change(), server::sync_data_directory, std::move(directory));
+}
 asio::awaitable<Result<void>> DataDirectory::mark_rewinding(std::string why) {
     return call(change(), server::mark_rewinding, files(), std::move(why));
 }

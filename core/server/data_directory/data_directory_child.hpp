@@ -51,6 +51,7 @@ class DataDirectory {
     asio::awaitable<Result<void>> clear_signals();
     asio::awaitable<Result<void>> set_parameters(Parameters parameters);
     asio::awaitable<Result<void>> reset_parameter(std::string name);
+    asio::awaitable<Result<void>> sync_data_directory(std::string directory);
     asio::awaitable<Result<void>> mark_rewinding(std::string why);
     asio::awaitable<Result<void>> clear_rewinding();
     asio::awaitable<Result<void>> save_configuration();

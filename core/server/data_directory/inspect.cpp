@@ -241,9 +241,7 @@ std::string log_tail(const std::string& path) {
 void rotate_log(const std::string& path) {
     constexpr std::uint64_t large = std::uint64_t{16} * 1024 * 1024;
     const auto facts = facts_of(path, Links::themselves);
-    std::error_code ignored;
-    if (facts && facts->kind == FileKind::regular && facts->size > large)
-        std::filesystem::rename(path, path + ".1", ignored);
+    if (facts && facts->kind == FileKind::regular && facts->size > large) (void)rename_unsynced(path, path + ".1");
 }
 
 }  // namespace pgcm::server

@@ -1,6 +1,6 @@
 #include <cstdlib>
-#include <filesystem>
 
+#include "os/file_transfer.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/data_directory.hpp"
 
@@ -41,11 +41,9 @@ Result<void> keep_wal(const ServerFiles& place, const TimelineSwitch& fork, std:
     if (!names) return fail(names.error());
     if (auto made = make_directory(kept); !made) return made;
     for (const auto& name : *names) {
-        if (!ends_by(name, fork, segment_bytes)) continue;
-        std::error_code error;
-        std::filesystem::create_hard_link(wal + "/" + name, kept + "/" + name, error);
-        if (error && error != std::errc::file_exists)
-            return fail(system_error("cannot link", kept + "/" + name, error.value()));
+        const auto link = kept + "/" + name;
+        if (!ends_by(name, fork, segment_bytes) || exists(link).value_or(false)) continue;
+        if (auto linked = transfer_file_unsynced(wal + "/" + name, link, FileTransfer::link); !linked) return linked;
     }
     return sync_directory(kept);
 }

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <filesystem>
 
 #include "os/files.hpp"
 #include "server/data_directory/used_places.hpp"
@@ -28,13 +27,12 @@ Result<Paths> movable_names(const std::string& directory) {
 
 // A directory gets a new parent only while it is writable.
 Result<void> move_entry(const std::string& from, const std::string& to) {
-    if (is_link(from) || !refusal(from, to_write) || !std::filesystem::is_directory(from))
-        return rename_durably(from, to);
+    const auto facts = pgcm::facts_of(from, Links::themselves);
+    if (!facts || facts->kind != FileKind::directory || !refusal(from, to_write)) return rename_durably(from, to);
 
-    std::error_code ignored;
-    const auto mode = std::filesystem::status(from, ignored).permissions();
-    std::filesystem::permissions(from, mode | std::filesystem::perms::owner_write, ignored);
-    return rename_durably(from, to).map([&] { std::filesystem::permissions(to, mode, ignored); });
+    const auto mode = facts->ownership.mode;
+    (void)set_mode(from, mode | 0200U);
+    return rename_durably(from, to).map([&] { (void)set_mode(to, mode); });
 }
 
 Result<void> move_entries(const std::string& from, const std::string& to, VersionFile order) {
@@ -84,10 +82,9 @@ Result<void> swap_mounted(const std::string& data_dir, const std::string& old_pa
     if (!done) return done;
 
     // PostgreSQL refuses the mode that a new file system has.
-    std::error_code error;
-    const auto mode = std::filesystem::status(incoming, error).permissions();
-    if (!error) std::filesystem::permissions(data_dir, mode, error);
-    if (error) return fail(system_error("cannot set the mode of", data_dir, error.value()));
+    const auto clone = pgcm::facts_of(incoming);
+    if (!clone) return fail(system_error("cannot set the mode of", data_dir, clone.error().value()));
+    if (auto set = set_mode(data_dir, clone->ownership.mode); !set) return set;
     return move_entries(incoming, data_dir, VersionFile::last).and_then([&] { return remove_tree(incoming); });
 }
 

@@ -1,7 +1,5 @@
 #include "server/data_directory/operation_log.hpp"
 
-#include <filesystem>
-
 #include "os/files.hpp"
 #include "output/json_fields.hpp"
 
@@ -65,8 +63,7 @@ Result<void> write_progress(const std::string& state_dir, const std::string& ste
 }
 
 void remove_progress(const std::string& state_dir) {
-    std::error_code ignored;
-    std::filesystem::remove(progress_path(state_dir), ignored);
+    (void)remove_file_unsynced(progress_path(state_dir));
 }
 
 std::optional<Copied> read_progress(const std::string& state_dir, const OperationFile& file) {

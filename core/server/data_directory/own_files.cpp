@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <sstream>
 
+#include "os/file_transfer.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/used_places.hpp"
 
@@ -99,9 +100,7 @@ bool has_space_for(std::uint64_t bytes, const std::string& directory) {
 }
 
 Result<void> link_or_copy(const std::string& from, const std::string& to, const FileFacts& facts, OwnKind kind) {
-    std::error_code error;
-    std::filesystem::create_hard_link(from, to, error);
-    if (!error) return {};
+    if (transfer_file_unsynced(from, to, FileTransfer::link)) return {};  // the callers sync the directory
 
     if (kind == OwnKind::other && facts.size <= largest_configuration) {
         // PostgreSQL accepts a key that its group may read only if root owns it.
@@ -113,18 +112,17 @@ Result<void> link_or_copy(const std::string& from, const std::string& to, const 
 
     if (!has_space_for(facts.size, parent_of(to)))
         return fail(fmt::format("not enough disk space to copy {} to {}", from, to));
-    std::filesystem::copy_file(from, to, error);
-    if (!error) std::filesystem::last_write_time(to, std::filesystem::last_write_time(from, error), error);
-    return error ? fail(fmt::format("cannot copy {} to {}: {}", from, to, error.message())) : Result<void>{};
+    return copy_durably(from, to);
 }
 
 Result<void> duplicate(const std::string& from, const std::string& to, OwnKind kind) {
     const auto facts = pgcm::facts_of(from, Links::themselves);
     if (!facts) return {};
-    std::error_code error;
     if (is_link(from)) {
-        std::filesystem::copy_symlink(from, to, error);
-        return error ? fail(system_error("cannot create the symbolic link", to, error.value())) : Result<void>{};
+        std::error_code error;
+        const auto target = std::filesystem::read_symlink(from, error);
+        if (error) return fail(system_error("cannot read the symbolic link", from, error.value()));
+        return make_symlink(target.string(), to);
     }
     if (facts->kind == FileKind::regular) {
         const auto copied = link_or_copy(from, to, *facts, kind);
@@ -137,7 +135,7 @@ Result<void> duplicate(const std::string& from, const std::string& to, OwnKind k
     std::ranges::reverse(names);
     for (const auto& name : names)
         if (done) done = duplicate(fmt::format("{}/{}", from, name), fmt::format("{}/{}", to, name), kind);
-    std::filesystem::permissions(to, static_cast<std::filesystem::perms>(facts->ownership.mode), error);
+    (void)set_mode(to, facts->ownership.mode);
     return done.and_then([&] { return sync_directory(to); });
 }
 
@@ -168,7 +166,6 @@ Result<void> write_own_set(const OwnFiles& files, const ServerFiles& place) {
     auto done = remove_tree(set);
     if (done) done = make_directory(set);
     if (done) done = transfer(files, place.data_dir, set + "/files");
-    if (done) done = sync_directory(parent_of(set));
     return done.and_then([&] { return write_file(set + "/list", list); });
 }
 
@@ -199,10 +196,8 @@ void read_configuration(const std::string& path, std::map<std::string, std::stri
 void make_writable(const std::string& path) {
     const auto facts = pgcm::facts_of(path, Links::themselves);
     if (!facts || is_link(path)) return;
-    std::error_code ignored;  // pg_rewind reports a file that it cannot write
-    if ((facts->ownership.mode & 0200U) == 0)
-        std::filesystem::permissions(path, std::filesystem::perms::owner_write, std::filesystem::perm_options::add,
-                                     ignored);
+    // pg_rewind reports a file that it cannot write.
+    if ((facts->ownership.mode & 0200U) == 0) (void)set_mode(path, facts->ownership.mode | 0200U);
     if (facts->kind == FileKind::directory)
         for (const auto& name : names_in(path).value_or(Paths{})) make_writable(fmt::format("{}/{}", path, name));
 }
@@ -259,8 +254,7 @@ void remove_empty_lost_and_found(const std::string& data_dir) {
     for (const auto& root : data_roots(data_dir)) {
         const auto path = root + "/lost+found";
         const auto facts = pgcm::facts_of(path, Links::themselves);
-        std::error_code not_empty;
-        if (facts && facts->kind == FileKind::directory) std::filesystem::remove(path, not_empty);
+        if (facts && facts->kind == FileKind::directory) (void)remove_file(path);  // fails unless it is empty
     }
 }
 

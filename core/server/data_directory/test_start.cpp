@@ -73,7 +73,7 @@ class StartTest {
 
     Result<void> fill_directory(const SettingChanges& changes) {
         for (const auto* name : {"global", "base", "pg_tblspc", "pg_notify", "pg_dynshmem", "pg_stat", "pg_stat_tmp"})
-            if (auto made = make_directory(directory_ + "/" + name); !made) return made;
+            if (auto made = make_directory_unsynced(directory_ + "/" + name); !made) return made;
 
         for (const std::string name : {"PG_VERSION", "global/pg_control", "postgresql.auto.conf"}) {
             auto text = original(name);
@@ -88,9 +88,8 @@ class StartTest {
         if (!names) return fail(names.error());
         for (const auto& name : *names) {
             if (belongs_to_running_server(name)) continue;
-            std::error_code error;
-            std::filesystem::create_symlink(server_.data_dir + "/" + name, directory_ + "/" + name, error);
-            if (error) return fail(fmt::format("could not link {} into {}: {}", name, directory_, error.message()));
+            if (auto linked = make_symlink_unsynced(server_.data_dir + "/" + name, directory_ + "/" + name); !linked)
+                return linked;
         }
         return {};
     }
@@ -203,7 +202,7 @@ Result<std::string> test_start(const ServerSettings& server, const std::string& 
     remove_old_test_directories(parent);
     const auto directory = fmt::format("{}/{}{:08x}", parent, test_directory_prefix, std::random_device{}());
     if (exists(directory).value_or(true)) return fail(directory + " exists already");
-    if (auto made = make_directory(directory); !made) return fail(made.error());
+    if (auto made = make_directory_unsynced(directory); !made) return fail(made.error());
 
     auto result = StartTest{server, directory}.run(changes);
     // The postmaster's children end a moment after it.

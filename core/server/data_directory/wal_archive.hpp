@@ -4,7 +4,8 @@
 
 namespace pgcm::server {
 
-// Runs either command for one file. `path` is relative to the data directory.
+// Runs either command for one file. `path` is relative to the data directory. A fetched file is not synced:
+// to keep it, fetch it under a temporary name and use rename_durably().
 Result<void> run_wal_command(const ServerFiles& place, const std::string& command, const std::string& name,
                              const std::string& path, milliseconds timeout);
 

@@ -55,7 +55,14 @@ asio::awaitable<Result<void>> Rejoin::place_outside(bool in_place) {
     co_return Result<void>{};
 }
 
+// The copy is about to replace data with acknowledged commits, and not every program syncs what it writes.
 Detail Rejoin::copy(std::string directory, bool in_place) {
+    auto copied = co_await copy_unsynced(directory, in_place);
+    if (!copied) co_return copied;
+    co_return with_detail(co_await data().sync_data_directory(directory), *copied);
+}
+
+Detail Rejoin::copy_unsynced(std::string directory, bool in_place) {
     if (clones_by_ == RejoinMethod::basebackup && !settings().commands.basebackup.empty())
         co_return co_await run_copying_command(settings().commands.basebackup, directory);
     if (auto placed = co_await place_outside(in_place); !placed) co_return fail(placed.error());
@@ -76,7 +83,7 @@ Detail Rejoin::copy_server(std::string directory) {
     auto invocation = tool_invocation("pg_basebackup", source);
     auto& argv = invocation.argv;
     argv.insert(argv.end(), {"-D", directory, "-d", for_tools(source, clone_session(site_.node)).str()});
-    argv.insert(argv.end(), {"-X", "stream", "-c", "fast", "-P", "--no-password"});
+    argv.insert(argv.end(), {"-X", "stream", "-c", "fast", "-P", "--no-password", "--no-sync"});
     argv.push_back(fmt::format("--label={}", clone_label));
     if (const auto& rate = settings().max_rate) argv.push_back(fmt::format("--max-rate={}", *rate / 1024));
     for (const auto& [name, there, here] : tablespaces_) argv.push_back("--tablespace-mapping=" + there + "=" + here);
@@ -86,26 +93,13 @@ Detail Rejoin::copy_server(std::string directory) {
     const bool has_slot = !request_.slot.empty() && !from_standby && !streams_during_copy_;
     if (has_slot) slot_used = co_await slot_is_free(10s);
     if (slot_used) argv.insert(argv.end(), {"-S", request_.slot});
-    // pg_basebackup drops its own temporary slot before it syncs, which may take minutes: ours has to follow at once.
-    const bool syncs_later = streams_during_copy_ && !wal_reservation_;
-    if (syncs_later) argv.emplace_back("--no-sync");
     auto done = co_await run_with_progress(std::move(invocation));
     if (!done) co_return done;
-    if (syncs_later) {
-        auto synced = co_await reserve_wal();
-        if (synced) synced = co_await sync_clone(directory);
-        if (!synced) co_return fail(synced.error());
-    }
+    // pg_basebackup has dropped its own temporary slot, and the sync may take minutes: ours has to follow at once.
+    if (streams_during_copy_ && !wal_reservation_)
+        if (auto reserved = co_await reserve_wal(); !reserved) co_return fail(reserved.error());
     if (has_slot && !slot_used) co_return "without the replication slot, which is still active";
     co_return fmt::format("{} kB{}", runner_.total_bytes() / 1024, from_standby ? ", from a standby" : "");
-}
-
-Done Rejoin::sync_clone(std::string directory) {
-    auto invocation = tool_invocation("initdb", Conninfo{});
-    invocation.argv.insert(invocation.argv.end(), {"--sync-only", "-D", directory});
-    const auto synced = co_await run_to_end(std::move(invocation));
-    if (!synced) co_return fail(synced.error());
-    co_return Result<void>{};
 }
 
 // The node's own slot advances with the old standby, past the WAL that the clone will ask for.

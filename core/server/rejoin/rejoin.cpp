@@ -227,6 +227,15 @@ Done Rejoin::by_any_method() {
     }
 }
 
+// Release 0.2.0 removed the mark after a crash recovery without fsync, and PostgreSQL does not sync a directory that
+// was shut down cleanly. A directory that still has the mark is cloned.
+Done Rejoin::sync_earlier_recovery() {
+    if (!survey_.shut_down || survey_.host.rewinding || site_.dry_run) co_return Result<void>{};
+    auto synced = co_await data().sync_data_directory(settings().data_dir);
+    if (!synced && synced.error().code == ErrorCode::interrupted) co_return synced;
+    co_return Result<void>{};  // a damaged file must not prevent the clone that replaces it
+}
+
 // The previous attempt left a complete clone that did not work. Another one is made only if the error has changed.
 Done Rejoin::retry_clone() {
     auto done = co_await provide_our_slot();
@@ -355,6 +364,7 @@ Detail Rejoin::drop_peer_slots() {
 asio::awaitable<Result<OperationReport>> Rejoin::run(std::optional<OperationFile> previous) {
     auto done = co_await look();
     if (done) done = co_await persist_conflict();
+    if (done && previous) done = co_await sync_earlier_recovery();
     if (!done) co_return fail(done.error());
     const bool failed_before = previous && previous->step == failed_step && previous->to == request_.to.str();
     if (failed_before && !runner_.dry_run()) last_failure_ = previous->why;

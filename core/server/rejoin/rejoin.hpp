@@ -29,6 +29,7 @@ class Rejoin {
     asio::awaitable<Result<std::vector<RejoinMethod>>> possible();
     Done check_source_files();
     Done by_any_method();
+    Done sync_earlier_recovery();
     Done retry_clone();
     Done by(RejoinMethod method);
     Done by_reattaching();
@@ -83,11 +84,11 @@ class Rejoin {
     Done by_clone_beside();
     Done stop_if_in_the_way();
     Done reserve_wal();
-    Done sync_clone(std::string directory);
     Done start_clone();
     Done by_clone_in_place();
     Done clone_into(std::string directory, bool in_place);
     Detail copy(std::string directory, bool in_place);
+    Detail copy_unsynced(std::string directory, bool in_place);
     asio::awaitable<Result<void>> place_outside(bool in_place);
     Detail discard_clone();
     Detail copy_server(std::string directory);

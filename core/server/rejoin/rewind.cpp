@@ -139,7 +139,9 @@ Detail Rejoin::recover_alone() {
     auto invocation = tool_invocation("postgres", Conninfo{});
     invocation.plain_rights = true;
     auto& argv = invocation.argv;
-    argv.insert(argv.end(), {"--single", "-F", "-D", settings().data_dir});
+    // pg_rewind syncs nothing if it fails or finds nothing to do. Without fsync, a power loss could then keep the new
+    // checkpoint but not the pages before it, and no later recovery would replay their commits.
+    argv.insert(argv.end(), {"--single", "-D", settings().data_dir, "-c", "fsync=on"});
     if (!settings().config_file.empty()) argv.insert(argv.end(), {"-c", "config_file=" + settings().config_file});
     // Otherwise the checkpoint at the end removes WAL that pg_rewind reads, and the node is cloned.
     argv.insert(argv.end(), {"-c", survey_.major_version >= 13 ? "wal_keep_size=2000000" : "wal_keep_segments=125000"});
@@ -176,8 +178,12 @@ Detail Rejoin::rewind() {
         untouched_ = !saved;
         if (!saved) co_return fail(saved.error());
     }
-    if (const auto& command = settings().commands.rewind; !command.empty())
-        co_return co_await run_copying_command(command, settings().data_dir);
+    if (const auto& command = settings().commands.rewind; !command.empty()) {
+        auto rewound = co_await run_copying_command(command, settings().data_dir);
+        if (!rewound) co_return rewound;
+        // The command may skip the sync, and pg_rewind's own crash recovery runs without fsync.
+        co_return with_detail(co_await data().sync_data_directory(settings().data_dir), *rewound);
+    }
     auto invocation = tool_invocation("pg_rewind", request_.upstream);
     auto source = for_tools(request_.upstream, rewind_session(site_.node));
     source.set_default("dbname", "postgres");
