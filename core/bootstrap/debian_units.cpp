@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "bootstrap/programs.hpp"
+#include "os/sync.hpp"
 #include "os/watch_unit.hpp"
 
 namespace pgcm::bootstrap {
@@ -78,7 +79,7 @@ Result<void> reload_systemd() {
 Result<void> start_at_boot(const HostServer& server) {
     auto written = write_file(server.config_dir() + "/start.conf", "auto\n");
     if (!written || run_program(program({"systemctl", "is-enabled", "--quiet", "postgresql"}))) return written;
-    return run_program(program({"systemctl", "enable", server_unit(server)}));
+    return run_program(program({"systemctl", "enable", server_unit(server)})).and_then(sync_enabled_units);
 }
 
 // The file belongs to the server's user, who must not make root move another process.
@@ -97,6 +98,10 @@ bool is_systemd_running() {
     return exists("/run/systemd/system").value_or(false);
 }
 
+Result<void> sync_enabled_units() {
+    return sync_tree("/etc/systemd/system");
+}
+
 Result<void> adapt_debian_units(const HostServer& server, const std::string& instance) {
     const auto cluster = server.version + "-" + server.name;
     const auto control = "/usr/bin/pg_ctlcluster --skip-systemctl-redirect " + cluster;
@@ -107,6 +112,7 @@ Result<void> adapt_debian_units(const HostServer& server, const std::string& ins
 
     // If it is enabled, it starts a former primary at boot whatever start.conf says.
     if (done) done = run_program(program({"systemctl", "disable", "--no-reload", server_unit(server)}));
+    if (done) done = sync_enabled_units();
     if (done)
         done = write_drop_in(drop_in_path("postgresql", reload_drop_in_name(instance)),
                              fmt::format(reload_drop_in, server.name));

@@ -6,6 +6,8 @@ namespace pgcm::bootstrap {
 
 // False in most containers, where systemctl is missing or fails.
 bool is_systemd_running();
+// Call it after `systemctl enable` or `disable`, whose symbolic links decide what starts after a power loss.
+Result<void> sync_enabled_units();
 // Disables the start at boot, and under systemd writes drop-ins for postgresql.service and postgresql@.service. Needs
 // root.
 Result<void> adapt_debian_units(const HostServer& server, const std::string& instance);

@@ -111,10 +111,12 @@ class HandBack {
     }
 
     Result<void> stop_agent() const {
-        return run_program(program({"systemctl", "disable", "--now", watch_unit(instance_)})).and_then([&] {
-            const AsOwner owner{parent_of(request_.lock_file)};
-            return remove_file(request_.lock_file);
-        });
+        return run_program(program({"systemctl", "disable", "--now", watch_unit(instance_)}))
+            .and_then(sync_enabled_units)
+            .and_then([&] {
+                const AsOwner owner{parent_of(request_.lock_file)};
+                return remove_file(request_.lock_file);
+            });
     }
 
     Result<void> drop_slots() const {

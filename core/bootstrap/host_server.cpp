@@ -8,6 +8,7 @@
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/programs.hpp"
 #include "os/server_processes.hpp"
+#include "os/sync.hpp"
 #include "postgres/socket_directory.hpp"
 
 namespace pgcm::bootstrap {
@@ -162,15 +163,20 @@ Result<void> create_directory_for(const HostServer& server, const std::string& p
 }
 
 Result<void> create_server(const HostServer& server) {
-    if (server.is_debian_cluster())
-        return run_program(
-            program({"pg_createcluster", locale_option, server.version, server.name, "--", "--data-checksums"}));
+    if (server.is_debian_cluster()) {
+        const auto create =
+            program({"pg_createcluster", locale_option, server.version, server.name, "--", "--data-checksums"});
+        if (auto made = run_program(create); !made) return made;
+        // After initdb's sync, it moves the configuration to /etc and edits it there.
+        return sync_tree(server.config_dir()).and_then([&] { return sync_path(server.data_dir); });
+    }
 
     if (auto made = create_directory_for(server, parent_of(server.data_dir)); !made) return made;
     const auto initdb = program({server.bin_dir + "/initdb", "-D", server.data_dir, "--data-checksums", locale_option,
                                  "--auth-local=peer", "--auth-host=scram-sha-256"},
                                 server.owner);
     if (auto made = run_program(initdb); !made) return made;
+    if (auto synced = sync_path(server.data_dir); !synced) return synced;
     return append_line(server.data_dir + "/postgresql.conf",
                        fmt::format("port = {}\nunix_socket_directories = '{}'", server.port, server.socket_dir));
 }

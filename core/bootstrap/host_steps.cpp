@@ -131,7 +131,7 @@ Result<void> HostSteps::launch_server() {
 
     // A log that the start created would belong to root, and the agent could not append to it.
     if (auto made = create_state_dir(); !made) return made;
-    if (auto made = append_line(data_.own_log(), "pgcm: starting the server"); !made) return made;
+    if (auto made = append_line_unsynced(data_.own_log(), "pgcm: starting the server"); !made) return made;
     if (const auto pid = block_on(local_server_.start(true, control_timeout)); !pid) return fail(pid.error());
     return {};
 }
@@ -211,7 +211,7 @@ void HostSteps::start_agent(bool reload) {
     const auto unit = watch_unit(request_.instance);
     step("agent", "enable and start the service " + unit, [&] {
         auto done = reload ? systemctl({"try-reload-or-restart", unit}) : Result<void>{};
-        if (done) done = systemctl({"enable", "--now", unit});
+        if (done) done = systemctl({"enable", "--now", unit}).and_then(sync_enabled_units);
         return server::with_detail(done, "its log: journalctl -u " + unit);
     });
 }

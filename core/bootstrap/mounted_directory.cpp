@@ -1,9 +1,8 @@
 #include "bootstrap/mounted_directory.hpp"
 
-#include <filesystem>
-
 #include "bootstrap/programs.hpp"
 #include "os/removal.hpp"
+#include "os/sync.hpp"
 #include "server/data_directory/own_files.hpp"
 
 namespace pgcm::bootstrap {
@@ -27,10 +26,8 @@ Result<std::string> prepare_mount_point(const HostServer& server) {
 
     if (const auto account = server.account())
         if (auto given = give_away(directory, *account); !given) return fail(given.error());
-    std::error_code error;
-    std::filesystem::permissions(directory, std::filesystem::perms::owner_all, error);
-    if (error)
-        return fail(ErrorCode::refused, "cannot set the mode of " + directory + ": " + error.message(),
+    if (const auto set = set_mode(directory, 0700); !set)
+        return fail(ErrorCode::refused, set.error().what,
                     "give it to the user " + server.owner + ", or run this command as root");
     return "";
 }
@@ -38,16 +35,12 @@ Result<std::string> prepare_mount_point(const HostServer& server) {
 Result<void> move_data_directory(const HostServer& server, const std::string& backup) {
     if (!is_mount_point(server.data_dir)) return rename_durably(server.data_dir, backup);
 
-    const auto run_as_owner = [&](std::vector<std::string> words) {
-        auto invocation = program(std::move(words), server.owner);
-        invocation.timeout = no_deadline;
-        return run_program(invocation);
-    };
+    auto copy = program({"cp", "-RPpx", "--", server.data_dir + "/.", backup}, server.owner);
+    copy.timeout = no_deadline;
     auto done = create_directory_for(server, backup);
     if (!done) return done;
-    done = run_as_owner({"cp", "-RPpx", "--", server.data_dir + "/.", backup});
-    if (done) done = run_as_owner({server.bin_dir + "/initdb", "--sync-only", "-D", backup});
-    if (done) done = sync_directory(parent_of(backup));
+    done = run_program(copy);
+    if (done) done = sync_tree(backup);
     if (done) return remove_data_directory(server);
 
     (void)remove_tree(backup);
