@@ -124,7 +124,15 @@ void LeaseExecutor::write(const failover::LeaseFile& file) {
             if (!stored) log.say(node::Level::error, "lease", stored.error().what);
             done(stored.has_value());
         });
-    if (!submitted) done(false);
+    if (!submitted) return done(false);
+
+    // After a boot, only this file says that another agent counts its votes for longer than our own ttl.
+    const bool is_new_ttl = std::exchange(written_ttl_, file.record.ttl) != file.record.ttl;
+    if (!is_new_ttl || file.record.ttl <= config_.policy.lease_ttl) return;
+    around_.disk.submit([directory = config_.state_dir, &log = around_.log] {
+        if (const auto synced = node::sync_lease_file(directory); !synced)
+            log.say(node::Level::error, "lease", synced.error().what);
+    });
 }
 
 // The device is fed by the holder of the lease only, and let go once the local server does not serve (FACTS.md 8).

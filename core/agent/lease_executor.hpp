@@ -70,6 +70,7 @@ class LeaseExecutor {
     std::unique_ptr<RecordStore> record_store_;  // only with Policy::sync_adaptive
     asio::cancellation_signal cancel_record_;
     std::string record_trouble_;
+    milliseconds written_ttl_{0};  // in lease.json
     bool stopping_ = false;
 };
 
