@@ -17,6 +17,16 @@ EFFECTS = [
     ("a header of one system only", r"^core/os/(linux|windows)/",
      r"#include <(sys/|linux/|arpa/|net/|netinet/|unistd|fcntl|pwd|grp|netdb|poll|dirent|termios|pthread|signal\.h|windows|winsock)"),
     ("what one system has only", r"^core/os/", r"#\s*ifn?def _WIN32|defined\(_WIN32\)"),
+    # The functions of os/ sync the file and its directory, or say in their names that they do not.
+    ("a change of a file", r"^core/os/",
+     r"\b(filesystem|fs)::(rename|remove|remove_all|copy|copy_file|copy_symlink|create_\w+|permissions|resize_file)\("
+     r"|\blast_write_time\([^;(),]*,([^;(),]|\([^()]*\))*,"
+     r"|\b(basic_)?(o?fstream|filebuf)\b(?!>)|\bstd::(rename\(|remove\([^,;]*;)"
+     r"|(?<![\w>])::(open|write|rename|remove|link)\("
+     r"|\b(fopen|freopen|creat|mk[sd]temp|f?truncate|rmdir|(mkdir|unlink|symlink|[fl]?ch(mod|own))(at)?)\("),
+    ("a sync", r"^core/os/", r"\b(fsync|fdatasync|syncfs)\("),
+    ("another name for std::filesystem than fs", r"^core/os/",
+     r"\busing namespace std::filesystem|\bnamespace (?!fs\b)\w+ = std::filesystem"),
     ("a shell", r"^$", r"\b(std::)?system\(|\bpopen\("),
     ("fork", r"^core/os/linux/spawn", r"\bv?fork\(\)|\bposix_spawn"),
     ("libpq", r"^core/postgres/", r"\bPQ[a-z]\w+\("),
@@ -59,9 +69,9 @@ def effects(name, text):
     code = code_only(text)
     for what, allowed, pattern in EFFECTS:
         subject = text if what in ("a left-over", "psql") else code
-        found = re.search(pattern, subject)
-        if found and not re.search(allowed, name):
-            yield f"{name}: {what} outside its room ({found.group(0)})"
+        if not re.search(allowed, name):
+            for found in re.finditer(pattern, subject):
+                yield f"{name}: {what} outside its room ({found.group(0)})"
 
 
 def sizes(name, text):
