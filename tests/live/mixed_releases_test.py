@@ -1,20 +1,29 @@
 #!/usr/bin/python3
-"""Commands and failovers of a strict cluster while its package is upgraded from the latest release, or back. Root."""
+"""Commands and failovers of a strict cluster while its package is upgraded from an earlier release, or back. Root."""
+import shlex
 import time
 
 from clients import Clients, overlap
 from debian import DebianCluster
 from manual import Procedures, blocks
-from releases import LATEST, released_package
+from releases import LAST_OF_0_1, LATEST, released_package
+from restoring import Restoring
 from scenario import Scenario, main
 from upgrade_test import runs_installed_program, upgrade
 from waiting import until
 
 
-class LatestRelease(DebianCluster):
-    def install_pgcm(self):
-        for node in self:
-            node.machine.install(released_package(LATEST))
+def released_cluster(commit):
+    package = released_package(commit)  # before any host runs, because it may compile
+
+    class Released(DebianCluster):
+        def install_pgcm(self):
+            for node in self:
+                node.machine.install(package)
+
+    cluster = Released(bare=True)
+    cluster.init_and_join()
+    return cluster
 
 
 def fail_over(cluster, clients):
@@ -32,12 +41,9 @@ def wait_for_rows(cluster, clients):
 
 class MixedReleases(Scenario):
     def make_cluster(self):
-        released_package(LATEST)  # before any host runs, because it may compile
-        cluster = LatestRelease(bare=True)
-        cluster.init_and_join()
-        return cluster
+        return released_cluster(LAST_OF_0_1)
 
-    def test_1_what_the_latest_release_cannot_follow_is_refused(self):
+    def test_1_what_that_release_cannot_follow_is_refused(self):
         self.cluster.healthy(120)
         upgraded, *others = self.cluster
         upgrade(upgraded)
@@ -74,9 +80,39 @@ class MixedReleases(Scenario):
         self.assertEqual(overlap(clients.rows), 0, clients.story(began))
 
 
+class LatestRelease(Restoring, Scenario):
+    def make_cluster(self):
+        return released_cluster(LATEST)
+
+    @staticmethod
+    def pgcm(node, *words):
+        return node.shell(shlex.join(["sudo", "pgcm", *words]), seconds=400)
+
+    def test_its_backups_are_restored_after_each_upgraded_node(self):
+        first = self.cluster.healthy(120)
+        first.shell("install -d -o postgres /srv/backup").expect(0)  # all hosts share /srv
+        self.pgcm(first, "backup", "setup", "--yes", "--repository", "/srv/backup").expect(0)
+        self.await_window()
+        kept = []
+        for node in self.cluster:
+            upgrade(node)
+            self.assertTrue(runs_installed_program(node), node.log())
+            self.cluster.healthy(120)
+            kept.append(node.name)
+            target = self.write(node.name)
+            self.write("discarded")
+            self.restore("--to", target)
+            self.assert_notes(kept)
+
+        self.assertIn("repo1-retention-full=2", self.restore("--finish").err)
+        with Clients(self.cluster, patience=15, login_timeout=1) as clients:
+            fail_over(self.cluster, clients)
+        wait_for_rows(self.cluster, clients)
+
+
 class Downgrade(Procedures):
     def make_cluster(self):
-        released_package(LATEST)  # before any host runs, because it may compile
+        released_package(LAST_OF_0_1)  # before any host runs, because it may compile
         cluster = DebianCluster(bare=True)
         cluster.init_and_join()
         return cluster
@@ -94,7 +130,7 @@ class Downgrade(Procedures):
             for node in self.cluster:
                 self.enter(primary, [alter.replace("p1", node.name).replace(self.cluster["p1"].address, node.address)])
             for node in sorted(self.cluster, key=lambda one: one is primary):
-                (node.root / "tmp/pgcm_0.1.0_test.deb").write_bytes(released_package(LATEST))
+                (node.root / "tmp/pgcm_0.1.0_test.deb").write_bytes(released_package(LAST_OF_0_1))
                 self.enter(node, install)
                 self.assertIn("pgcm 0.1.0", node.shell("pgcm --version").out)
                 self.assertTrue(runs_installed_program(node), node.log())

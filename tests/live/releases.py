@@ -8,7 +8,8 @@ from host_image import SOURCE
 from processes import run
 
 PREVIOUS = "1b31de0"
-LATEST = "4f6372c"
+LAST_OF_0_1 = "4f6372c"
+LATEST = "5cc4d15b"
 CACHE = SOURCE / "build/releases"
 
 
