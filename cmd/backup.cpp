@@ -5,6 +5,7 @@
 
 #include "backup_flags.hpp"
 #include "exit.hpp"
+#include "os/removal.hpp"
 #include "output/backup_window.hpp"
 #include "output/units.hpp"
 
@@ -14,7 +15,8 @@ namespace {
 struct BackupArguments {
     RepositoryFlags repository;
     TargetFlags target;
-    bool replaces = false, is_full = false;
+    bool replaces = false, is_full = false, keeps = false, removes = false;
+    std::optional<std::string> directory;
     ChangeOptions asking, direct;
 };
 
@@ -25,12 +27,12 @@ Result<int> tell_report(const Result<OperationReport>& report, const Options& op
 Result<int> change_backups(bool turns_off, const BackupArguments& arguments, const Options& options) {
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
-    const auto settings = turns_off ? backup::Settings{} : arguments.repository.settings(config->cluster);
-    if (!settings) return fail(settings.error());
+    const auto request = turns_off ? backup::RepositoryRequest{} : arguments.repository.request(config->cluster);
+    if (!request) return fail(request.error());
     const auto locked = arguments.asking.lock_cluster(*config, turns_off ? "backup off" : "backup setup");
     if (!locked) return fail(locked.error());
     return tell_report(
-        backup::set_up_backups(*config, *settings, arguments.replaces, backup_options(arguments.asking, options)),
+        backup::set_up_backups(*config, *request, arguments.replaces, backup_options(arguments.asking, options)),
         options);
 }
 
@@ -38,7 +40,8 @@ std::string backups_text(const backup::Backups& backups, const std::optional<Bac
                          const std::optional<backup::Drill>& drill, const Options& options) {
     output::Table table{{"BACKUP", "TYPE", "ENDED", ">VERSION", ">TL", "END LSN", ">SIZE"}};
     for (const auto& backup : backups)
-        table.add({output::printable(backup.label), output::printable(backup.type), output::time(backup.ended),
+        table.add({output::printable(backup.label),
+                   output::printable(backup.type) + (backup.is_damaged ? ", DAMAGED" : ""), output::time(backup.ended),
                    std::to_string(backup.version), to_string(backup.timeline), to_string(backup.end),
                    output::size(backup.bytes)});
 
@@ -82,11 +85,38 @@ Result<int> back_up_now(const BackupArguments& arguments, const Options& options
 }
 
 Result<int> run_drill(const BackupArguments& arguments, const Options& options) {
-    const auto target = arguments.target.target(options.clock.wall());
+    const auto target = arguments.target.target(options, !arguments.directory);
     if (!target) return fail(target.error());
-    const auto config = configuration_to_change(options, true);
-    if (!config) return fail(config.error());
-    return tell_report(backup::run_drill(*config, *target, backup_options(arguments.direct, options)), options);
+    using backup::DrillKind;
+    const auto kind = arguments.removes ? DrillKind::remove : arguments.keeps ? DrillKind::keep : DrillKind::check;
+    const auto wanted = backup_options(arguments.direct, options);
+    if (!arguments.directory) {
+        const auto config = configuration_to_change(options, true);
+        if (!config) return fail(config.error());
+        return tell_report(backup::run_drill(*config, kind, *target, wanted), options);
+    }
+
+    const auto facts = facts_of(*arguments.directory);
+    if (!facts || facts->kind != FileKind::directory)
+        return fail(ErrorCode::usage, "--dir: \"" + *arguments.directory + "\" is not a directory");
+    auto flags = arguments.repository;
+    flags.every = "off";
+    const auto request =
+        arguments.removes ? backup::RepositoryRequest{} : flags.request(options.instance.value_or("main"));
+    if (!request) return fail(request.error());
+    return tell_report(
+        backup::run_drill_in(resolved_path(*arguments.directory), request->settings, kind, *target, wanted), options);
+}
+
+void add_drill_options(CLI::App& drill, BackupArguments& arguments) {
+    const auto of_target = arguments.target.add_to(drill);
+    auto* keep = drill.add_flag("--keep", arguments.keeps, "Leave the copy running, to fetch data from it");
+    auto* remove = drill.add_flag("--remove", arguments.removes, "Stop and remove that copy")->excludes(keep);
+    for (auto* option : of_target) option->excludes(remove);
+    auto* directory =
+        drill.add_option("--dir", arguments.directory, "Restore there, on a host that need not be a node")
+            ->type_name("DIR");
+    for (auto* option : arguments.repository.add_place_to(drill)) option->needs(directory);
 }
 
 }  // namespace
@@ -101,7 +131,7 @@ Command add_backup(CLI::App& app, Options& options) {
     now->add_flag("--full", arguments->is_full, "A full one, even if an incremental one is due");
     auto* list = command->add_subcommand("list", "Show the backups, and what can be restored");
     auto* drill = command->add_subcommand("drill", "Restore beside the local server, and check the result");
-    arguments->target.add_to(*drill);
+    add_drill_options(*drill, *arguments);
     auto* off = command->add_subcommand("off", "Stop archiving and taking backups");
     for (auto* subcommand : {setup, off}) arguments->asking.add_to(*subcommand, true);
     for (auto* subcommand : {now, drill}) arguments->direct.add_to(*subcommand, false);

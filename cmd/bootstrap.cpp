@@ -60,12 +60,16 @@ struct InitRestoreFlags {
     }
 
     Result<bootstrap::SetUp> init(const std::string& cluster, const bootstrap::SetUpRequest& request,
-                                  WallTime now) const {
+                                  const Options& options) const {
         if (!restores) return bootstrap::init(cluster, request);
-        const auto settings = repository.settings(cluster);
-        const auto wanted = target.target(now);
-        if (!settings || !wanted) return fail(settings ? wanted.error() : settings.error());
-        return backup::init_from_backup(cluster, request, *settings, *wanted);
+        const auto source = repository.request(cluster);
+        if (!source) return fail(source.error());
+        const auto wanted = target.target(options, false);
+        if (!wanted) return fail(wanted.error());
+
+        ChangeOptions only_shown;  // init asks once, after its own plan
+        only_shown.yes = true;
+        return backup::init_from_backup(cluster, request, *source, *wanted, backup_options(only_shown, options).agree);
     }
 };
 
@@ -165,7 +169,7 @@ Command add_init(CLI::App& app, Options& options) {
                     return fail(ErrorCode::usage, "--http-port must be between 1024 and 65534");
                 request->agree = [&](const std::string& plan) { return flags->change.confirm(options, plan); };
                 const auto name = cluster->value_or(options.instance.value_or("main"));
-                return tell_line(restore->init(name, *request, options.clock.wall()), options);
+                return tell_line(restore->init(name, *request, options), options);
             }};
 }
 

@@ -16,10 +16,11 @@ struct RestoreArguments {
 
 Result<int> run_restore(const RestoreArguments& arguments, const Options& options) {
     const std::array choices{arguments.target.is_given(), arguments.undoes, arguments.finishes, arguments.abandons};
-    if (std::ranges::count(choices, true) != 1 || (arguments.target.timeline && !arguments.target.is_given()))
+    const bool needs_target = arguments.target.timeline || arguments.target.accepts_partial;
+    if (std::ranges::count(choices, true) != 1 || (needs_target && !arguments.target.is_given()))
         return fail(ErrorCode::usage, "restore needs one of --to, --to-point, --undo, --finish and --abandon",
                     "pgcm restore --to \"10min ago\" --dry-run");
-    const auto target = arguments.target.target(options.clock.wall());
+    const auto target = arguments.target.target(options, true);
     if (!target) return fail(target.error());
     const auto config = configuration_to_change(options, arguments.abandons);
     if (!config) return fail(config.error());

@@ -2,6 +2,7 @@
 #include "node/workers.hpp"
 
 #include "backup/backup_worker.hpp"
+#include "backup/major_upgrade.hpp"
 #include "backup/orders.hpp"
 #include "backup/restore_host.hpp"
 #include "bootstrap/privileges.hpp"
@@ -31,7 +32,7 @@ Result<int> answer_upgrade_order(const std::string& config_file) {
     const auto answer = node_configuration(config_file).and_then([](const config::Config& config) {
         return read_text("-", 1).and_then([&](const std::string& order) {
             return backup::is_backup_order(order) ? backup::execute_backup_order(config, order)
-                                                  : upgrade::execute_order(config, order);
+                                                  : backup::execute_upgrade_order(config, order);
         });
     });
     const auto text = node::pack_result(answer);

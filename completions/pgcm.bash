@@ -73,14 +73,15 @@ _pgcm() {
         --without) _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
         --to) [[ $command =~ ^(upgrade|init|backup|restore)$ ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
         --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position | --reset) return ;;
-        --dbname | --user | --bind | --database | --keep | --via | --tcp-timeout | --at | --set | --http-port | --etcd) return ;;
+        --dbname | --user | --bind | --database | --via | --tcp-timeout | --at | --set | --http-port | --etcd) return ;;
         --stanza | --every | --full-every | --to-point) return ;;
+        --keep) [[ $command == backup ]] || return ;;
         --timeline) [[ $command == history ]] || return ;;
     esac
 
     if [[ $cur == -* ]]; then
         case $command in
-            init) flags="--cluster --http-port --address --name --pgdata --adopt --before-pause --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --restore --repository --options --program --stanza --every --full-every --to --to-point --timeline -n --dry-run -y --yes" ;;
+            init) flags="--cluster --http-port --address --name --pgdata --adopt --before-pause --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --restore --repository --options --program --stanza --every --full-every --take-over --to --to-point --timeline --partial -n --dry-run -y --yes" ;;
             join) flags="--address --name --pgdata --before-pause -n --dry-run" ;;
             alter) flags="--addresses -n --dry-run" ;;
             remove | rebuild | recover | rotate | hand-back) flags="-n --dry-run -y --yes" ;;
@@ -103,7 +104,7 @@ _pgcm() {
             dsn) flags="--format --readers --pooler --via --tcp-timeout --dbname --user" ;;
             operation) flags="--wait --cancel -n --dry-run" ;;
             upgrade) flags="--to --check --bin-dir --set --no-link --rollback --finish --abandon -n --dry-run -y --yes" ;;
-            restore) flags="--to --to-point --timeline --undo --finish --abandon -n --dry-run -y --yes" ;;
+            restore) flags="--to --to-point --timeline --partial --undo --finish --abandon -n --dry-run -y --yes" ;;
         esac
         case "$command $part" in
             'config check') flags="--offline" ;;
@@ -112,9 +113,9 @@ _pgcm() {
             'config haproxy') flags="--bind" ;;
             'config pgbouncer') flags="--output --dir --database --keep -n --dry-run" ;;
             'witness remove' | 'hba remove') flags="-n --dry-run -y --yes" ;;
-            'backup setup') flags="--repository --options --program --stanza --every --full-every --replace -n --dry-run -y --yes" ;;
+            'backup setup') flags="--repository --options --program --stanza --every --full-every --take-over --replace -n --dry-run -y --yes" ;;
             'backup now') flags="--full -n --dry-run" ;;
-            'backup drill') flags="--to --to-point --timeline -n --dry-run" ;;
+            'backup drill') flags="--to --to-point --timeline --partial --keep --remove --dir --repository --options --program --stanza -n --dry-run" ;;
             'backup off') flags="-n --dry-run -y --yes" ;;
             'hba add') flags="--position -n --dry-run -y --yes" ;;
         esac

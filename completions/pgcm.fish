@@ -178,11 +178,14 @@ complete -c pgcm -n '__pgcm_at upgrade' -l rollback -d 'Return to the old copy, 
 complete -c pgcm -n '__pgcm_at upgrade' -l finish -d 'Delete the unused copy on all nodes'
 complete -c pgcm -n '__pgcm_at upgrade' -l abandon -d 'Leave an upgrade whose primary is lost'
 complete -c pgcm -n '__pgcm_at init' -l restore -d 'Take the data from a backup repository'
-for command in init 'backup setup'
+for command in init 'backup setup' 'backup drill'
     complete -c pgcm -n "__pgcm_at $command" -l repository -x -a '(__fish_complete_directories)' -d 'A directory that all hosts share'
     complete -c pgcm -n "__pgcm_at $command" -l options -r -F -d "pgBackRest's options"
     complete -c pgcm -n "__pgcm_at $command" -l program -r -F -d 'Use this program instead of pgBackRest'
     complete -c pgcm -n "__pgcm_at $command" -l stanza -x -d 'The name in the repository'
+end
+for command in init 'backup setup'
+    complete -c pgcm -n "__pgcm_at $command" -l take-over -d 'Use the repository although another cluster seems to'
     complete -c pgcm -n "__pgcm_at $command" -l every -x -d 'Time between backups, or off'
     complete -c pgcm -n "__pgcm_at $command" -l full-every -x -d 'Time between full backups'
 end
@@ -190,7 +193,11 @@ for command in init restore 'backup drill'
     complete -c pgcm -n "__pgcm_at $command" -l to -x -d 'A time or an LSN'
     complete -c pgcm -n "__pgcm_at $command" -l to-point -x -d 'A restore point'
     complete -c pgcm -n "__pgcm_at $command" -l timeline -x -d 'The timeline to follow'
+    complete -c pgcm -n "__pgcm_at $command" -l partial -d 'Accept a result that stops short of the target'
 end
+complete -c pgcm -n '__pgcm_at backup drill' -l keep -d 'Leave the copy running'
+complete -c pgcm -n '__pgcm_at backup drill' -l remove -d 'Stop and remove that copy'
+complete -c pgcm -n '__pgcm_at backup drill' -l dir -x -a '(__fish_complete_directories)' -d 'Restore there, on any host'
 complete -c pgcm -n '__pgcm_at backup setup' -l replace -d 'Replace an archive_command that is in use'
 complete -c pgcm -n '__pgcm_at backup now' -l full -d 'A full backup'
 complete -c pgcm -n '__pgcm_at restore' -l undo -d 'Return to the data from before the restore'

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "backup/commands.hpp"
+#include "backup/inspection.hpp"
 #include "backup/orders.hpp"
 #include "commands/planned/follow.hpp"
 #include "commands/planned/plans.hpp"
@@ -18,9 +19,11 @@ class BackupCommand {
     BackupCommand(const config::Config& config, const CommandOptions& options)
         : cluster_(config), options_(options), report_{"backup", options.dry_run, {}} {}
 
-    Result<OperationReport> set_up(const Settings& settings, bool replaces) {
+    Result<OperationReport> set_up(RepositoryRequest request, bool replaces) {
+        const auto& settings = request.settings;
         auto done = find_nodes();
-        if (done) done = options_.agree(plan(settings));
+        if (done && !settings.is_off()) done = inspect(request);
+        if (done) done = options_.agree(plan(request));
         if (done && !options_.dry_run) done = agents_.open(nodes_);
         if (done && !settings.is_off()) done = try_repository(settings, replaces);
         if (done) done = distribute(settings);
@@ -30,6 +33,9 @@ class BackupCommand {
     }
 
     Result<OperationReport> back_up(bool is_full) {
+        if (options_.dry_run)
+            if (auto shown = options_.agree(describe_local_expiry(cluster_.config())); !shown)
+                return fail(shown.error());
         return take_backup(is_full).map([this] { return report_; });
     }
 
@@ -62,13 +68,30 @@ class BackupCommand {
         return {};
     }
 
-    std::string plan(const Settings& settings) const {
+    // Adds what depends on the contents of the repository.
+    Result<void> inspect(RepositoryRequest& request) {
+        auto answered = agents_.open({nodes_.front()}).and_then([&] {
+            return order(nodes_.front(), Order::inspect,
+                         {{"settings", request.settings}, {"takes_over", request.takes_over}});
+        });
+        agents_.close(nodes_.front());
+        if (!answered) return answered;
+
+        const auto inspection = answer_.get<Inspection>();
+        std::ranges::copy(inspection.implied, std::back_inserter(request.settings.options));
+        std::ranges::copy(inspection.notes, std::back_inserter(request.notes));
+        return {};
+    }
+
+    std::string plan(const RepositoryRequest& request) const {
+        const auto& settings = request.settings;
         if (settings.is_off())
             return "All nodes stop archiving, and no more backups are taken. The repository stays as it is.";
         auto text = "All nodes will archive their WAL to " + describe(settings) + ".";
         if (settings.every > 0ms)
             text += fmt::format("\nThe primary takes a backup now and every {}; a full one every {}.",
                                 output::duration(settings.every), output::duration(settings.full_every));
+        for (const auto& note : request.notes) text += "\n" + note;
         const auto servers = cluster_.view().servers();
         if (!std::ranges::all_of(servers, &Observation::archives))
             text += "\narchive_mode needs a restart of each server, which is done in turn, with a switchover.";
@@ -164,9 +187,9 @@ class BackupCommand {
 
 }  // namespace
 
-Result<OperationReport> set_up_backups(const config::Config& config, const Settings& settings, bool replaces,
+Result<OperationReport> set_up_backups(const config::Config& config, const RepositoryRequest& request, bool replaces,
                                        const CommandOptions& options) {
-    return BackupCommand{config, options}.set_up(settings, replaces);
+    return BackupCommand{config, options}.set_up(request, replaces);
 }
 
 Result<OperationReport> back_up_now(const config::Config& config, bool is_full, const CommandOptions& options) {

@@ -4,8 +4,10 @@
 
 #include <sstream>
 
+#include "backup/major_upgrade.hpp"
 #include "backup/node_settings.hpp"
 #include "backup/record.hpp"
+#include "backup/takeover.hpp"
 #include "node/admin/key.hpp"
 #include "node/backup_status.hpp"
 #include "node/journal_writer.hpp"
@@ -20,6 +22,8 @@ namespace {
 
 constexpr milliseconds worker_period = 60s, unconfigured_period = std::chrono::minutes{30};
 constexpr milliseconds failed_backup_pause = std::chrono::minutes{10}, primary_check_interval = 1s;
+// Listing a large archive is slow, so it gets at most this fraction of the time unless the backups change.
+constexpr int listing_share = 50;
 
 class BackupWorker {
   public:
@@ -76,16 +80,23 @@ class BackupWorker {
         if (settings_.is_off()) return rest();
         if (settings_.every > 0ms) period_ = std::min(period_, settings_.every);
 
-        auto repository = open_repository(settings_, backup_dir_of(config_));
+        auto repositories = open_repositories(settings_, backup_dir_of(config_));
+        if (!repositories) return fail(repositories.error());
+        repositories_ = std::move(*repositories);
+        if (auto updated = update_restore_command(server_, first_repository()); !updated) return updated;
         const auto state = read_server_state(server_);
-        if (!repository || !state) return fail(state ? repository.error() : state.error());
-        repository_ = std::move(*repository);
+        if (!state) return fail(state.error());
         state_ = *state;
-        if (state_.is_primary) return tend_primary(request);
+        if (state_.is_primary) return maintain_primary(request);
         if (!request.id.empty()) return fail("this node is no longer the primary");
 
-        // A host that has lost its way to the repository would stop archiving after its promotion.
-        return repository_->backups().map([](const Backups&) {});
+        // A host that has lost its way to a repository would stop archiving after its promotion.
+        return read_backups();
+    }
+
+    Repository& first_repository() const { return *repositories_.begin()->second; }
+    std::string label_of(int repository) const {
+        return repositories_.size() > 1 ? fmt::format("repo{}: ", repository) : "";
     }
 
     Result<void> rest() {
@@ -103,79 +114,133 @@ class BackupWorker {
         return apply(config_, *stored);
     }
 
-    Result<void> tend_primary(const Request& request) {
-        auto facts = survey();
-        if (!facts) return fail(facts.error());
+    Result<void> maintain_primary(const Request& request) {
+        had_gap_ = status_.had_gap;
+        if (auto surveyed = survey(); !surveyed) return surveyed;
         // After a major upgrade or its rollback, archiving fails until the repository knows the system. One that does
         // not answer is never created anew: that could be in an empty mount point.
-        if (facts->backups.empty() || state_.is_archiver_failing) {
-            facts = repository_->create(server_).and_then([this] { return survey(); });
-            if (!facts) return fail(facts.error());
+        if (facts_.begin()->second.backups.empty() || state_.is_archiver_failing) {
+            auto created =
+                first_repository().create(server_, own_systems(config_, state_.system_identifier)).and_then([this] {
+                    return survey();
+                });
+            if (!created) return created;
         }
 
+        if (const auto due = due_backups(request); !due.empty()) {
+            take_backups(due, request);
+            if (const auto state = read_server_state(server_)) state_ = *state;
+            if (auto surveyed = survey(); !surveyed) return surveyed;
+        }
+        return defect_.empty() ? Result<void>{} : fail(defect_);
+    }
+
+    // By the repository's number.
+    std::map<int, BackupKind> due_backups(const Request& request) const {
         const bool may_be_due = now() >= status_.retry_at && !has_restore_record(config_.state_dir);
-        auto kind = may_be_due ? due_backup(settings_, *facts) : std::nullopt;
-        if (!request.id.empty())
-            kind = request.kind == name_of(BackupKind::full) ? BackupKind::full : next_kind(settings_, *facts);
-        if (!kind) return {};
-
-        const auto taken = take_backup(*kind);
-        if (!taken && request.id.empty() && has_restore_record(config_.state_dir)) return {};  // due again after it
-
-        status_.backup_error = taken ? "" : taken.error().what;
-        const auto pause = settings_.every > 0ms ? std::min(failed_backup_pause, settings_.every) : failed_backup_pause;
-        status_.retry_at = taken ? WallTime{} : now() + pause;
-        if (const auto state = read_server_state(server_)) state_ = *state;
-        return survey().map([](const ScheduleFacts&) {});
+        std::map<int, BackupKind> due;
+        for (const auto& [number, facts] : facts_) {
+            if (settings_.is_remote(number) && number != facts_.begin()->first) continue;
+            auto kind = may_be_due ? due_backup(settings_, facts) : std::nullopt;
+            if (!request.id.empty())
+                kind = request.kind == name_of(BackupKind::full) ? BackupKind::full : next_kind(settings_, facts);
+            if (kind) due[number] = *kind;
+        }
+        return due;
     }
 
-    // Also updates the window.
-    Result<ScheduleFacts> survey() {
-        const auto all = repository_->backups();
-        const auto history = read_file(server_.data_dir + "/pg_wal/" + history_name(state_.timeline));
-        if (!all || !history) return fail(all ? history.error() : all.error());
+    void take_backups(const std::map<int, BackupKind>& due, const Request& request) {
+        // The alert and the true window must not wait for a backup of hours.
+        status_.error = defect_;
+        (void)store_status();
 
-        ScheduleFacts facts{backups_of(*all, state_.system_identifier),
-                            {state_.timeline, postgres::read_history(history->value_or(""))},
-                            begins_with_restore(history->value_or("")),
-                            false,
-                            false,
-                            now()};
-        const auto usable = backups_on(facts.backups, facts.lineage);
-        if (usable.empty()) {
-            status_.window.emplace();
-            return facts;
+        std::string error;
+        for (const auto& [number, kind] : due)
+            if (const auto taken = take_backup(number, kind); !taken && error.empty())
+                error = label_of(number) + taken.error().what;
+        if (!error.empty() && request.id.empty() && has_restore_record(config_.state_dir))
+            return;  // due again after it
+
+        status_.backup_error = error;
+        const auto pause = settings_.every > 0ms ? std::min(failed_backup_pause, settings_.every) : failed_backup_pause;
+        status_.retry_at = error.empty() ? WallTime{} : now() + pause;
+    }
+
+    Result<void> read_backups() {
+        const auto history = read_file(server_.data_dir + "/pg_wal/" + history_name(state_.timeline));
+        if (!history) return fail(history.error());
+        for (const auto& [number, repository] : repositories_) {
+            const auto all = repository->backups();
+            if (!all) return fail(label_of(number) + all.error().what);
+            facts_[number] = {.backups = backups_of(*all, state_.system_identifier),
+                              .lineage = {state_.timeline, postgres::read_history(history->value_or(""))},
+                              .begins_with_restore = begins_with_restore(history->value_or("")),
+                              .now = now()};
+        }
+        return {};
+    }
+
+    // Updates the facts, the defect and the window.
+    Result<void> survey() {
+        if (auto read = read_backups(); !read) return read;
+        defect_.clear();
+        auto inputs = to_string(state_.timeline);
+        for (const auto& [oid, location] : state_.tablespaces) inputs += " " + oid;
+        for (const auto& [number, facts] : facts_) {
+            const auto usable = backups_on(facts.backups, facts.lineage);
+            if (usable.empty()) continue;
+            inputs += fmt::format(" {} {}", usable.front().label, usable.back().label);
+            if (usable.back().is_damaged) defect_ = label_of(number) + describe_damage(usable.back());
         }
 
-        // Listing the archive is slow, and only these can bring a gap or end one.
-        auto inputs = fmt::format("{} {} {}", usable.front().label, usable.back().label, state_.timeline.value);
-        for (const auto& [oid, location] : state_.tablespaces) inputs += " " + oid;
-        if (inputs != status_.verified || !status_.window)
-            if (auto verified = verify(usable, inputs, facts); !verified) return fail(verified.error());
+        const bool is_recent =
+            now() < status_.list_at && status_.list_at < now() + 24h;  // the clock may have been set back
+        if (inputs == status_.verified && status_.window && is_recent) return {};
 
-        status_.window->last_backup = usable.back().ended;
-        if (status_.window->from)
-            status_.window->until = std::max(usable.back().ended, state_.last_archived_at.value_or(WallTime{}));
-        return facts;
+        const auto began = cluster_.clock().now();
+        status_.verified.clear();
+        status_.had_gap = false;
+        for (auto& [number, facts] : facts_) {
+            const auto window = verify(number, facts);
+            if (!window) return fail(label_of(number) + window.error().what);
+            if (number == facts_.begin()->first) status_.window = *window;
+        }
+        const auto has_new_tablespace = [](const auto& entry) { return entry.second.has_new_tablespace; };
+        if (!status_.had_gap && std::ranges::none_of(facts_, has_new_tablespace)) status_.verified = inputs;
+        status_.list_at = now() + listing_share * to_ms(cluster_.clock().now() - began);
+        return {};
     }
 
-    Result<void> verify(const Backups& usable, const std::string& inputs, ScheduleFacts& facts) {
-        const auto archived = repository_->wal_files(usable.back());
-        const auto tablespaces = repository_->tablespaces(usable.back());
-        if (!archived || !tablespaces) return fail(archived ? tablespaces.error() : archived.error());
+    // The success of archive_command does not show that the repository has the file: it may have dropped it.
+    Result<BackupWindow> verify(int number, ScheduleFacts& facts) {
+        const auto usable = backups_on(facts.backups, facts.lineage);
+        if (usable.empty()) return BackupWindow{};
+        const auto& newest = usable.back();
+        const auto tablespaces = repositories_.at(number)->tablespaces(newest);
+        if (!tablespaces) return fail(tablespaces.error());
         facts.has_new_tablespace =
             std::ranges::any_of(state_.tablespaces, [&](const auto& one) { return !tablespaces->contains(one.first); });
 
-        // A new primary may still be archiving what its predecessor has left.
-        const auto oldest = oldest_complete(usable, *archived, facts.lineage, state_.segment_bytes);
-        facts.has_lasting_gap = std::exchange(status_.had_gap, !oldest) && !oldest;
-        status_.window = BackupWindow{{}, oldest ? std::optional{oldest->ended} : std::nullopt, {}};
+        const auto archived = repositories_.at(number)->wal_files(newest);
+        if (!archived) return fail(archived.error());
+        const auto bytes = state_.segment_bytes;
+        if (const auto oldest = oldest_complete(usable, archived->names, facts.lineage, bytes, state_.last_archived))
+            return BackupWindow{newest.ended, oldest->ended,
+                                std::max(newest.ended, state_.last_archived_at.value_or(WallTime{}))};
 
-        const bool has_reached_timeline =
-            archived->contains(facts.lineage.segment_at(facts.lineage.branch_point(), state_.segment_bytes)) ||
-            usable.back().timeline == state_.timeline;
-        status_.verified = oldest && has_reached_timeline && !facts.has_new_tablespace ? inputs : "";
-        return {};
+        // A new primary may still be archiving what its predecessor has left.
+        const auto missing =
+            facts.lineage.segment_at(contiguous_wal(archived->names, facts.lineage, newest.start, bytes).end, bytes);
+        const bool was_archived = timeline_of_wal_file(missing) == state_.timeline &&
+                                  is_segment(state_.last_archived) && missing <= state_.last_archived;
+        status_.had_gap = true;
+        facts.has_lasting_gap = had_gap_ || was_archived;
+        if (facts.has_lasting_gap) {
+            defect_ = fmt::format("{}the archive lacks {}, so no later time can be restored before the next backup",
+                                  label_of(number), missing);
+            if (std::exchange(status_.error, defect_) != defect_) record(EventState::failed, defect_, 0ms);
+        }
+        return BackupWindow{newest.ended, {}, {}};
     }
 
     // Another target may still be tried, so nothing may expire.
@@ -184,8 +249,11 @@ class BackupWorker {
                exists(node::restore_kept_marker(config_.state_dir)).value_or(true);
     }
 
-    Result<void> take_backup(BackupKind kind) {
-        const BackupOrder order{.is_full = kind == BackupKind::full, .keeps_old = is_restore_unfinished()};
+    Result<void> take_backup(int number, BackupKind kind) {
+        const BackupOrder order{.is_full = kind == BackupKind::full,
+                                .keeps_old = is_restore_unfinished(),
+                                .lineage = facts_.at(number).lineage,
+                                .writers = addresses_of(config_)};
         const auto began = cluster_.clock().now();
         auto check_at = began;
         const Watch watch = [&]() -> Result<void> {
@@ -200,9 +268,9 @@ class BackupWorker {
             return fail("the primary was stopped during the backup");
         };
 
-        const auto what = fmt::format("{} backup", name_of(kind));
+        const auto what = fmt::format("{}{} backup", label_of(number), name_of(kind));
         record(EventState::begins, what, 0ms);
-        auto done = repository_->back_up(server_, order, watch);
+        auto done = repositories_.at(number)->back_up(server_, order, watch);
         record(done ? EventState::done : EventState::failed, done ? what : what + ": " + done.error().what,
                to_ms(cluster_.clock().now() - began));
         return done;
@@ -220,7 +288,10 @@ class BackupWorker {
     Settings settings_;
     bootstrap::HostServer server_;
     ServerState state_;
-    std::unique_ptr<Repository> repository_;
+    Repositories repositories_;
+    std::map<int, ScheduleFacts> facts_;  // of each
+    std::string defect_;                  // why the present cannot be restored from one of them
+    bool had_gap_ = false;                // at the previous run
 };
 
 }  // namespace

@@ -13,8 +13,15 @@ struct CommandOptions {
     commands::Agree agree{};        // is told the plan also in a dry run
 };
 
+// A repository as the command line gives it.
+struct RepositoryRequest {
+    Settings settings;
+    std::vector<std::string> notes{};  // on the site's file, for the plan
+    bool takes_over = false;           // even if another cluster seems to use it
+};
+
 // Settings that are off end archiving. `replaces`: also a site's own archive_command.
-Result<OperationReport> set_up_backups(const config::Config& config, const Settings& settings, bool replaces,
+Result<OperationReport> set_up_backups(const config::Config& config, const RepositoryRequest& request, bool replaces,
                                        const CommandOptions& options);
 Result<OperationReport> back_up_now(const config::Config& config, bool is_full, const CommandOptions& options);
 
@@ -23,8 +30,14 @@ struct Drill {
     std::string target;
     milliseconds restore{0}, recovery{0}, check{0};
 };
-// Restores beside the local server, checks the copy with amcheck, and removes it.
-Result<OperationReport> run_drill(const config::Config& config, const Target& target, const CommandOptions& options);
+// `check` restores, runs amcheck and removes the copy. `keep` restores, and leaves the copy running until `remove`.
+enum class DrillKind { check, keep, remove };
+// Beside the local server.
+Result<OperationReport> run_drill(const config::Config& config, DrillKind kind, const Target& target,
+                                  const CommandOptions& options);
+// On any host, below that directory. Root becomes the user postgres.
+Result<OperationReport> run_drill_in(const std::string& directory, const Settings& settings, DrillKind kind,
+                                     const Target& target, const CommandOptions& options);
 // The last one that succeeded on this host.
 std::optional<Drill> last_drill(const std::string& state_dir);
 
@@ -37,8 +50,9 @@ Result<OperationReport> finish_restore(const config::Config& config, const Comma
 // Ends this host's part in a restore that cannot go on.
 Result<OperationReport> abandon_restore(const config::Config& config, const CommandOptions& options);
 
-// `pgcm init` with the data of a backup.
+// `pgcm init` with the data of a backup. `announce` gets what will become of the repository.
 Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap::SetUpRequest request,
-                                          const Settings& settings, const Target& target);
+                                          const RepositoryRequest& repository, const Target& target,
+                                          const commands::Agree& announce);
 
 }  // namespace pgcm::backup

@@ -6,6 +6,7 @@
 #include "backup/orders.hpp"
 #include "backup/restore_host.hpp"
 #include "backup/restore_rules.hpp"
+#include "backup/unlogged.hpp"
 #include "operation/held_primary.hpp"
 #include "operation/store.hpp"
 #include "output/units.hpp"
@@ -96,7 +97,7 @@ class RestoreCoordinator {
             case Task::hold_agent: done = hold_agent(); break;
             case Task::await_stops: done = await_stops(); break;
             case Task::stop_server: done = stop_server(); break;
-            case Task::promote: done = promote({}); break;
+            case Task::promote: return promote({});
             case Task::swap: return swap();
             case Task::start_new: done = run_server(); break;
             case Task::serve: return serve();
@@ -144,7 +145,7 @@ class RestoreCoordinator {
         return local_repository(config())
             .and_then([&](const auto& repository) { return copy.restore(*repository, *record_.plan, watch); })
             .and_then([&] { return promote(watch); })
-            .map([this] { return describe(*record_.plan); });
+            .map([this](const std::string& reached) { return describe(*record_.plan) + "; " + reached; });
     }
 
     std::string captured_path() const { return config().state_dir + "/restore.sql"; }
@@ -155,16 +156,20 @@ class RestoreCoordinator {
         });
     }
 
-    // A restore does it while the present server runs, and an undo after it has stopped.
-    Result<void> promote(const Watch& watch) {
+    // A restore does it while the present server runs, and an undo after it has stopped. Returns how far it has
+    // replayed.
+    Detail promote(const Watch& watch) {
         const auto members = config::members_of(config(), {record_.term, config().policy.members.number + 1});
         const auto repository = local_repository(config());
         if (!members || !repository) return fail(members ? repository.error() : members.error());
         record_.members = config::setting_text(*members);
 
-        const auto carry_over = [&](const bootstrap::HostServer& restored) -> Result<void> {
-            const auto captured =
-                (record_.plan ? capture() : Result<void>{}).and_then([this] { return read_file(captured_path()); });
+        std::string detail;
+        const auto carry_over = [&](const bootstrap::HostServer& restored, const std::string& reached) -> Result<void> {
+            detail = reached;
+            const auto captured = (record_.plan ? capture() : restore_unlogged_files(restored)).and_then([this] {
+                return read_file(captured_path());
+            });
             if (!captured) return fail(captured.error());
             if (!*captured) return fail(captured_path() + " is missing");
             return carry_over_catalog(restored, **captured, config(), *members, record_.operation)
@@ -172,10 +177,11 @@ class RestoreCoordinator {
         };
         const auto copy = host_.incoming();
         auto done = copy.adopt_configuration();
-        if (done) done = copy.promote(**repository, record_.plan ? record_.plan->target : Target{}, carry_over, watch);
+        if (done && !record_.plan) done = save_unlogged_files(copy.path(), config().server.bin_dir);
+        if (done) done = copy.promote(**repository, record_.plan, carry_over, watch);
         if (done && record_.timeline <= record_.left)
             return fail("the copy got the timeline " + to_string(record_.timeline) + ", which is in use");
-        return done;
+        return done.map([&] { return detail; });
     }
 
     // Each program of a participant ends by itself if it makes no progress.
@@ -260,9 +266,11 @@ class RestoreCoordinator {
         // The agent may have changed it since, as may the operator.
         if (const auto copy = host_.incoming();
             done && copy.exists() && !side_copy_of(config(), record_.outgoing).exists())
-            done = copy.adopt_configuration().and_then([&] {
-                return note_departure(copy.path(), record_.timeline, {record_.left_at.value_or(now()), record_.left});
-            });
+            done =
+                copy.adopt_configuration().and_then([&] { return discard_unlogged_files(copy.path()); }).and_then([&] {
+                    return note_departure(copy.path(), record_.timeline,
+                                          {record_.left_at.value_or(now()), record_.left, Departure::Kind::in_place});
+                });
         return done.and_then([this] { return host_.swap(); }).map([this] {
             return side_copy_of(config(), record_.outgoing).path();
         });

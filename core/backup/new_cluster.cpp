@@ -1,12 +1,15 @@
 // `pgcm init --restore`: the first node of a new cluster gets the data of a backup.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "backup/carry_over.hpp"
 #include "backup/commands.hpp"
+#include "backup/inspection.hpp"
 #include "backup/side_copy.hpp"
+#include "backup/takeover.hpp"
 #include "bootstrap/programs.hpp"
 #include "node/child_call.hpp"
 #include "node/cipher.hpp"
@@ -63,55 +66,109 @@ Result<void> reset_host_settings(const std::string& data_dir, const bootstrap::H
     });
 }
 
-Result<void> replace_data(Repository& repository, const RestorePlan& plan, const bootstrap::HostServer& server,
-                          const std::string& work_dir) {
+// Returns the draft of the plan and the notes on the repository, as JSON.
+Result<std::string> draft_and_notes(Repository& repository, const RepositoryRequest& request, const Target& target,
+                                    const std::string& work_dir) {
+    const auto draft = plan_without_server(repository, target);
+    if (!draft) return fail(draft.error());
+    if (!request.takes_over)
+        if (auto down = last_writers(repository).and_then(check_servers_are_down); !down) return fail(down.error());
+    return inspect_repositories(request.settings, {}, work_dir).map([&](const Inspection& inspection) {
+        return json_text({{"plan", *draft}, {"inspection", inspection}});
+    });
+}
+
+struct NewData {
+    RestorePlan draft;
+    Target target;
+    bool takes_over = false;
+};
+
+// Returns how far it has replayed.
+Result<std::string> restore_and_promote(Repository& repository, const NewData& data, const SideCopy& copy,
+                                        const bootstrap::HostServer& server) {
+    const auto before = repository.wal_files(data.draft.backup);
+    if (!before) return fail(before.error());
+    auto addresses = last_writers(repository);
+    if (!addresses) return fail(addresses.error());
+    const auto plan =
+        copy.restore(repository, data.draft, {})
+            .and_then([&] { return reset_host_settings(copy.path(), server); })
+            .and_then([&] { return complete_plan(repository, data.draft, data.target, copy.files(), false); });
+    if (!plan) return fail(plan.error());
+
+    Timeline timeline;
+    std::string detail;
+    const auto forget = [&](const bootstrap::HostServer& restored, const std::string& reached) {
+        detail = reached;
+        addresses->merge(former_addresses(restored));
+        return forget_former_cluster(restored).map([&](Timeline begun) { timeline = begun; });
+    };
+    if (auto promoted = copy.promote(repository, *plan, forget, {}); !promoted) return fail(promoted.error());
+    // The server takes a history file that it could not fetch for one that does not exist.
+    if (before->timelines().contains(timeline))
+        return fail("the copy got the timeline " + to_string(timeline) + ", which is in use",
+                    "check the repository, and retry");
+    if (!data.takes_over)
+        if (auto free = check_is_abandoned(repository, plan->backup, *before, *addresses); !free)
+            return fail(free.error());
+
+    const Departure departure{SystemClock{}.wall(), plan->newest, Departure::Kind::new_cluster};
+    return note_departure(copy.path(), timeline, departure).map([&] { return detail; });
+}
+
+Result<std::string> replace_data(Repository& repository, const NewData& data, const bootstrap::HostServer& server,
+                                 const std::string& work_dir) {
     const server::ServerFiles files{server.data_dir, server.bin_dir,
                                     server.is_debian_cluster() ? server.config_dir() + "/postgresql.conf" : "",
                                     work_dir + "/server"};
     const SideCopy copy{files, "restored", work_dir + "/run", SideCopy::Host::fresh};
-    Timeline timeline;
-    const auto forget = [&](const bootstrap::HostServer& restored) {
-        return forget_former_cluster(restored).map([&](Timeline begun) { timeline = begun; });
-    };
-
-    auto done = copy.restore(repository, plan, {});
-    if (done) done = reset_host_settings(copy.path(), server);
-    if (done) done = copy.promote(repository, plan.target, forget, {});
-    if (done) done = note_departure(copy.path(), timeline, {SystemClock{}.wall(), plan.newest});
-    if (!done) {
+    auto reached = restore_and_promote(repository, data, copy, server);
+    if (!reached) {
         (void)copy.remove();
-        if (done.error().hint.starts_with("see " + work_dir))
-            done.error().hint = "choose an earlier target, or none for the end of the archive";
-        return done;
+        if (reached.error().hint.starts_with("see " + work_dir))
+            reached.error().hint = "correct that and retry, or choose an earlier target";
+        return reached;
     }
 
     // That server has never run.
-    done = server::remove_side_copy(files, "empty");
-    if (done) done = server::swap_side_copies(files, "restored", "empty");
-    return done.and_then([&] { return server::remove_side_copy(files, "empty"); });
+    return server::remove_side_copy(files, "empty")
+        .and_then([&] { return server::swap_side_copies(files, "restored", "empty"); })
+        .and_then([&] { return server::remove_side_copy(files, "empty"); })
+        .and_then([&] { return reached; });
 }
 
 }  // namespace
 
 Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap::SetUpRequest request,
-                                          const Settings& settings, const Target& target) {
+                                          const RepositoryRequest& repository, const Target& target,
+                                          const commands::Agree& announce) {
+    auto settings = repository.settings;
     const auto found = as_owner(bootstrap::HostServer{}.owner, [&] {
-        return with_repository(settings, [&](Repository& repository, const std::string&) {
-            return plan_without_server(repository, target).map([](const RestorePlan& plan) { return json_text(plan); });
+        return with_repository(settings, [&](Repository& opened, const std::string& work_dir) {
+            return draft_and_notes(opened, repository, target, work_dir);
         });
     });
     if (!found) return fail(found.error());
-    const auto plan = nlohmann::json::parse(*found).get<RestorePlan>();
+    const auto document = nlohmann::json::parse(*found);
+    const auto plan = document.at("plan").get<RestorePlan>();
     const auto installation = bootstrap::find_installation(std::to_string(plan.backup.version));
     if (!installation) return fail(installation.error());
+
+    auto inspection = document.at("inspection").get<Inspection>();
+    std::ranges::copy(inspection.implied, std::back_inserter(settings.options));
+    std::ranges::copy(repository.notes, std::back_inserter(inspection.notes));
+    const auto text =
+        fmt::format("The new cluster will archive to {}.\n{}", describe(settings), fmt::join(inspection.notes, "\n"));
+    if (auto shown = announce(text); !shown) return fail(shown.error());
 
     auto& source = request.source.emplace();
     source.bin_dir = installation->bin_dir;
     source.what = describe(plan);
     source.restore = [&](const bootstrap::HostServer& server) {
         return as_owner(server.owner, [&] {
-            return with_repository(settings, [&](Repository& repository, const std::string& work_dir) {
-                return replace_data(repository, plan, server, work_dir).map([] { return std::string{}; });
+            return with_repository(settings, [&](Repository& opened, const std::string& work_dir) {
+                return replace_data(opened, {plan, target, repository.takes_over}, server, work_dir);
             });
         });
     };

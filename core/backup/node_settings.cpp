@@ -25,7 +25,9 @@ constexpr std::string_view server_state_sql = R"(SELECT NOT pg_is_in_recovery(),
   (SELECT coalesce(json_object_agg(oid, pg_tablespace_location(oid)), '{}') FROM pg_tablespace
     WHERE pg_tablespace_location(oid) LIKE '/%'),
   (extract(epoch FROM clock_timestamp()) * 1000000)::int8,
-  (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver))";
+  (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver),
+  (SELECT last_archived_wal FROM pg_stat_archiver),
+  CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() END)";
 
 std::string applied_path(const std::string& state_dir) {
     return state_dir + "/backup.json";
@@ -87,7 +89,9 @@ Result<ServerState> read_server_state(const bootstrap::HostServer& server) try {
                            row.at(4).empty() ? std::nullopt : std::optional{time_of_microseconds(row.at(4))},
                            nlohmann::json::parse(row.at(5)).get<Tablespaces>(),
                            time_of_microseconds(row.at(6)),
-                           row.at(7) == "t"};
+                           row.at(7) == "t",
+                           row.at(8),
+                           parse_lsn(row.at(9)).value_or(Lsn{})};
     });
 } catch (const std::exception& error) {
     return fail(std::string{"could not parse the state of the server: "} + error.what());
@@ -155,6 +159,18 @@ Result<void> apply(const config::Config& config, const StoredSettings& stored) {
     auto done = write_file(applied_path(config.state_dir), json_text(document) + "\n");
     if (done && stored.settings.is_off()) done = remove_tree(backup_dir_of(config));
     return done;
+}
+
+Result<void> update_restore_command(const bootstrap::HostServer& server, const Repository& repository) {
+    const auto command = repository.restore_command();
+    const auto released = command.substr(0, command.rfind(" --pg1-path=")) +
+                          R"sh( --pg1-path="$(pwd -P)" --no-archive-async archive-get %f "%p")sh";
+    const auto present = query_row(server, "SHOW restore_command");
+    if (!present) return fail(present.error());
+    if (present->at(0) != released) return {};
+    return query_row(server, "ALTER SYSTEM SET restore_command = " + bootstrap::literal(command))
+        .and_then([&](const auto&) { return query_row(server, "SELECT pg_reload_conf()"); })
+        .map([](const auto&) {});
 }
 
 Result<void> check_archiving_is_free(const config::Config& config, const bootstrap::HostServer& server,

@@ -23,6 +23,8 @@ struct ServerState {
     Tablespaces tablespaces;
     WallTime now;
     bool is_archiver_failing = false;
+    std::string last_archived{};  // a file's name
+    Lsn position{};               // of a primary
 };
 Result<ServerState> read_server_state(const bootstrap::HostServer& server);
 
@@ -34,6 +36,8 @@ Result<StoredSettings> read_from_cluster(const config::Config& config, const boo
 Result<StoredSettings> read_applied(const std::string& state_dir);
 // Sets archive_command and the like. archive_mode then waits for a restart.
 Result<void> apply(const config::Config& config, const StoredSettings& stored);
+// Replaces the restore_command that 0.2.0 has set, which pg_rewind cannot use.
+Result<void> update_restore_command(const bootstrap::HostServer& server, const Repository& repository);
 // Error: refused, if the server archives by other means.
 Result<void> check_archiving_is_free(const config::Config& config, const bootstrap::HostServer& server,
                                      bool may_replace);

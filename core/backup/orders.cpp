@@ -1,6 +1,8 @@
 #include "backup/orders.hpp"
 
 #include "backup/backup_worker.hpp"
+#include "backup/inspection.hpp"
+#include "backup/major_upgrade.hpp"
 #include "backup/restore_host.hpp"
 #include "node/backup_status.hpp"
 #include "node/workers.hpp"
@@ -20,6 +22,7 @@ class BackupOrderHandler {
     Result<json> execute() {
         Result<void> done;
         switch (from_name<Order>(order_.at(order_key).get<std::string>()).value()) {
+            case Order::inspect: return inspect();
             case Order::create: return create();
             case Order::test: done = test(); break;
             case Order::store:
@@ -53,9 +56,17 @@ class BackupOrderHandler {
   private:
     Settings settings() const { return order_.at("settings").get<Settings>(); }
 
-    // With settings that are not in use yet.
+    // For settings that are not in use yet.
+    std::string trial_dir() const { return config_.state_dir + "/backup.trial"; }
+
+    Result<json> inspect() const {
+        const auto inspection = inspect_for_set_up(config_, settings(), order_.at("takes_over"), trial_dir());
+        (void)remove_tree(trial_dir());
+        return inspection.map([](const Inspection& found) { return json(found); });
+    }
+
     Result<void> try_repository(const std::function<Result<void>(Repository&)>& use) const {
-        const auto work_dir = config_.state_dir + "/backup.trial";
+        const auto work_dir = trial_dir();
         auto done =
             open_repository(settings(), work_dir).and_then([&](const auto& repository) { return use(*repository); });
         (void)remove_tree(work_dir);
@@ -67,8 +78,11 @@ class BackupOrderHandler {
         const auto state = server.and_then(read_server_state);
         if (!state) return fail(state.error());
         return check_archiving_is_free(config_, *server, order_.at("replaces"))
-            .and_then(
-                [&] { return try_repository([&](Repository& repository) { return repository.create(*server); }); })
+            .and_then([&] {
+                return try_repository([&](Repository& repository) {
+                    return repository.create(*server, own_systems(config_, state->system_identifier));
+                });
+            })
             .map([&] { return json(state->system_identifier); });
     }
 

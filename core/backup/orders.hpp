@@ -6,6 +6,7 @@ namespace pgcm::backup {
 
 // The names are part of the messages between agents.
 enum class Order {
+    inspect,
     create,
     test,
     store,

@@ -125,7 +125,7 @@ class RestoreParticipant {
         const auto restore_copy = [&](const std::unique_ptr<Repository>& repository) {
             return copy.restore(*repository, *record_.plan, watch)
                 .and_then([&] { return copy.adopt_configuration(); })
-                .and_then([&] { return copy.recover(*repository, record_.plan->target, watch); });
+                .and_then([&] { return copy.recover(*repository, *record_.plan, watch); });
         };
         auto done = record_.plan ? local_repository(config()).and_then(restore_copy) : Result<void>{};
         // A shutdown of the host ends the worker, which begins again afterwards.

@@ -5,219 +5,170 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "backup/wal_reader.hpp"
+#include "backup/archive.hpp"
+#include "backup/recovery_target.hpp"
 #include "node/cipher.hpp"
 #include "node/local_node.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
-#include "postgres/timeline_history.hpp"
+#include "server/data_directory/wal_archive.hpp"
 
 namespace pgcm::backup {
 namespace {
 
-// The backups and the WAL of one system.
-class Archive {
-  public:
-    Archive(Repository& repository, Backups backups, std::set<std::string> files)
-        : repository_(repository), backups_(std::move(backups)), files_(std::move(files)) {}
+// `target` has a timeline.
+Result<RestorePlan> draft_plan(Repository& repository, const Archive& archive, const Target& target, Timeline left) {
+    const auto backup = archive.lineage(target.timeline.value()).and_then([&](const Lineage& lineage) {
+        return choose_sound_backup(backups_on(archive.backups(), lineage), target, archive.listing().names, lineage);
+    });
+    if (!backup) return fail(backup.error());
+    return repository.tablespaces(*backup).map([&](const Tablespaces& found) {
+        return RestorePlan{*backup, target, found, left};
+    });
+}
 
-    static Result<Archive> of(Repository& repository, const std::optional<std::uint64_t>& system_identifier) {
-        const auto all = repository.backups();
-        if (!all) return fail(all.error());
-        const auto ours =
-            all->empty() ? *all : backups_of(*all, system_identifier.value_or(all->back().system_identifier));
-        if (ours.empty())
-            return fail(ErrorCode::refused, "the repository has no backup of this cluster", "pgcm backup now");
-        return repository.wal_files(ours.back()).map([&](const auto& files) {
-            return Archive{repository, ours, files};
-        });
-    }
+Result<WalRange> wal_for(const Archive& archive, const RestorePlan& plan, const std::string& last_archived = {}) {
+    return archive.lineage(plan.target.timeline.value()).map([&](const Lineage& lineage) {
+        const auto bytes = plan.backup.segment_bytes;
+        auto range = contiguous_wal(archive.listing().names, lineage, plan.backup.start, bytes, last_archived);
+        const auto ends_later = [&](const Backup& backup) { return backup.end > range.end; };
+        if (std::ranges::any_of(backups_on(archive.backups(), lineage), ends_later))
+            range.missing = lineage.segment_at(range.end, bytes);
+        return range;
+    });
+}
 
-    const Backups& backups() const { return backups_; }
-    const std::set<std::string>& files() const { return files_; }
+// The latest of that name.
+Result<void> find_point(const Archive& archive, const std::vector<Timeline>& timelines, std::uint64_t segment_bytes,
+                        WalReader& reader, Target& target) {
+    const auto is_it = [&](const WalRecord& record) { return record.description == "RESTORE_POINT " + target.point; };
+    for (const auto timeline : timelines) {
+        const auto lineage = archive.lineage(timeline);
+        if (!lineage) return fail(lineage.error());
 
-    Result<Lineage> lineage(Timeline timeline) const {
-        return history(timeline).map([&](const std::string& text) {
-            return Lineage{timeline, postgres::read_history(text)};
-        });
-    }
-
-    // The one for the target is the last.
-    Result<std::vector<Timeline>> timelines(Timeline current, const Target& target) const {
-        if (target.timeline) return std::vector{*target.timeline};
-        if (!target.time && target.point.empty()) return std::vector{current};
-        return timelines_in_use(current, target.time, [this](Timeline timeline) { return history(timeline); });
-    }
-
-    // `target` has a timeline.
-    Result<RestorePlan> plan(const Target& target, Timeline newest) const {
-        const auto backup = lineage(*target.timeline).and_then([&](const Lineage& found) {
-            return choose_backup(backups_on(backups_, found), target);
-        });
-        if (!backup) return fail(backup.error());
-        return repository_.tablespaces(*backup).map([&](const Tablespaces& found) {
-            return RestorePlan{*backup, target, found, newest};
-        });
-    }
-
-  private:
-    Result<std::string> history(Timeline timeline) const {
-        return history_or_none(repository_, backups_.back(), timeline);
-    }
-
-    Repository& repository_;
-    Backups backups_;
-    std::set<std::string> files_;
-};
-
-class Planner {
-  public:
-    Planner(const config::Config& config, Repository& repository, Archive archive, ServerState state)
-        : archive_(std::move(archive)),
-          state_(std::move(state)),
-          reader_(node::server_files(config), repository.restore_command(),
-                  backup_dir_of(config) + "/wal." + node::random_secret()) {}
-
-    Result<RestorePlan> run(Target target, Timeline current) {
-        if (target.time > state_.now)
-            return fail(ErrorCode::refused, describe(target) + " is in the future", "a time without a zone is in UTC");
-        const auto timelines = archive_.timelines(current, target);
-        if (!timelines) return fail(timelines.error());
-        target.timeline = timelines->back();
-        if (!target.point.empty())
-            if (auto found = find_point(*timelines, target); !found) return fail(found.error());
-
-        auto plan = archive_.plan(target, current);
-        const auto lineage = archive_.lineage(*target.timeline);
-        if (!plan || !lineage) return fail(plan ? lineage.error() : plan.error());
-        const auto range = contiguous_wal(archive_.files(), *lineage, plan->backup.start, state_.segment_bytes);
-        return check_reach(*plan, range)
-            .and_then([&] { return stop_before_new_tablespaces(*plan, range); })
-            .and_then([&] { return plan; });
-    }
-
-  private:
-    // The latest of that name.
-    Result<void> find_point(const std::vector<Timeline>& timelines, Target& target) {
-        const auto is_it = [&](const WalRecord& record) {
-            return record.description == "RESTORE_POINT " + target.point;
-        };
-        for (const auto timeline : timelines) {
-            const auto lineage = archive_.lineage(timeline);
-            if (!lineage) return fail(lineage.error());
-
-            std::vector<std::string> segments;
-            for (const auto& name : archive_.files()) {
-                const auto begin = segment_begin(name, state_.segment_bytes);
-                if (begin && lineage->segment_at(*begin, state_.segment_bytes) == name) segments.push_back(name);
-            }
-            const auto found = reader_.find(segments, WalReader::From::last, "XLOG", is_it);
-            if (!found) return fail(found.error());
-            if (!*found) continue;
-            target.lsn = (*found)->lsn;
-            target.timeline = timeline;
-            return {};
+        std::vector<std::string> segments;
+        for (const auto& name : archive.listing().names) {
+            const auto begin = segment_begin(name, segment_bytes);
+            if (begin && lineage->segment_at(*begin, segment_bytes) == name) segments.push_back(name);
         }
-        return fail(ErrorCode::refused, "the archive does not have " + describe(target),
-                    "check its name, which is case-sensitive");
+        const auto found = reader.find(segments, WalReader::From::last, "XLOG", is_it);
+        if (!found) return fail(found.error());
+        if (!*found) continue;
+        target.lsn = (*found)->lsn;
+        target.timeline = timeline;
+        return {};
     }
+    return fail(ErrorCode::refused, "the archive does not have " + describe(target),
+                "check its name, which is case-sensitive");
+}
 
-    // Recovery stops at the first transaction that ends after the target's time, so there must be one.
-    Result<void> check_reach(const RestorePlan& plan, const WalRange& range) {
-        const auto& target = plan.target;
-        const auto unreachable = [&](const std::string& end) {
-            return fail(
-                ErrorCode::refused,
-                fmt::format(
-                    "{} cannot be reached: on timeline {} the archive {} {}", describe(target), target.timeline->value,
-                    range.missing.empty() ? "ends" : "lacks " + range.missing + ", and is whole only up to the point",
-                    end),
-                range.missing.empty() ? "choose an earlier target"
-                                      : "choose an earlier target, or one after the next backup");
-        };
-        const bool is_open_ended = !target.time && !target.lsn;
-        if (range.end < plan.backup.end || target.lsn >= range.end || (is_open_ended && !range.missing.empty()))
-            return unreachable("at LSN " + to_string(range.end));
-        if (!target.time) return {};
+// All that the names of the archive's files show. `asked` is the target as the operator gave it.
+Result<WalRange> check_draft(const Archive& archive, const RestorePlan& draft, const Target& asked) {
+    if (!asked.timeline)
+        if (auto clear = archive.check_is_unambiguous(draft.target, draft.backup.segment_bytes); !clear)
+            return fail(clear.error());
+    return wal_for(archive, draft).and_then([&](const WalRange& range) {
+        return check_has_wal(draft, range).map([&] { return range; });
+    });
+}
 
-        const auto last = reader_.find(range.segments, WalReader::From::last, "Transaction",
-                                       [](const WalRecord& record) { return record.end_of_transaction().has_value(); });
-        if (!last) return fail(last.error());
-        const auto reached = *last ? (*last)->end_of_transaction().value() : plan.backup.ended;
-        if (*last && reached > *target.time) return {};
-        return unreachable("at " + output::time(reached));
+// If the last primary was lost before it had completed a segment, its predecessor's last commits are only in a
+// .partial file. Recovery does not ask for that, but finds it in pg_wal under the segment's name (FACTS.md 63).
+Result<void> fetch_partial_segment(const Repository& repository, const Archive& archive, const RestorePlan& plan,
+                                   const server::ServerFiles& copy) {
+    const auto lineage = archive.lineage(plan.target.timeline.value());
+    if (!lineage) return fail(lineage.error());
+    for (const auto& fork : lineage->history) {
+        const auto name = segment_name(fork.timeline, plan.reach.value(), plan.backup.segment_bytes);
+        if (fork.end <= plan.reach || !archive.listing().names.contains(name + ".partial")) continue;
+        auto done =
+            server::run_wal_command(copy, repository.restore_command(), name + ".partial", "pg_wal/pgcm_fetched",
+                                    longest_silence)
+                .and_then([&] {
+                    return rename_durably(copy.data_dir + "/pg_wal/pgcm_fetched", copy.data_dir + "/pg_wal/" + name);
+                })
+                .and_then([&] { return server::mark_archived(copy, {name}); });
+        if (!done) return done;
     }
-
-    // Replaying CREATE TABLESPACE would make the restored server write into the directory of the running one.
-    Result<void> stop_before_new_tablespaces(RestorePlan& plan, const WalRange& range) {
-        const auto is_new = [&](const auto& tablespace) { return !plan.tablespaces.contains(tablespace.first); };
-        const bool is_other_branch = plan.target.timeline != plan.newest;
-        if (!is_other_branch && std::ranges::none_of(state_.tablespaces, is_new)) return {};
-
-        const auto created =
-            reader_.find(range.segments, WalReader::From::first, "Tablespace", [&](const WalRecord& record) {
-                return record.description.starts_with("CREATE ") && record.lsn >= plan.backup.start;
-            });
-        if (!created) return fail(created.error());
-        if (!*created || (plan.target.lsn && *plan.target.lsn <= (*created)->lsn)) return {};
-
-        if (plan.target.time) {
-            const auto stop =
-                reader_.find(range.segments, WalReader::From::first, "Transaction",
-                             [&](const WalRecord& record) { return record.end_of_transaction() > plan.target.time; });
-            if (!stop) return fail(stop.error());
-            if (*stop && (*stop)->lsn < (*created)->lsn) return {};
-
-            // If no transaction ends in between, a recovery that stops before that record has the same commits.
-            const auto next = reader_.find(
-                range.segments, WalReader::From::first, "Transaction",
-                [&](const WalRecord& record) { return record.lsn > (*created)->lsn && record.end_of_transaction(); });
-            if (!next) return fail(next.error());
-            if (*stop && *next && (*next)->lsn == (*stop)->lsn && (*created)->lsn >= plan.backup.end) {
-                plan.target.lsn = (*created)->lsn;
-                return {};
-            }
-        }
-        return fail(
-            ErrorCode::refused,
-            fmt::format(
-                "recovery from the backup {} would create a tablespace at LSN {}, in a directory that is in use",
-                plan.backup.label, to_string((*created)->lsn)),
-            "restore to that LSN or to a time after the next backup, or on a new host with `pgcm init --restore`");
-    }
-
-    Archive archive_;
-    ServerState state_;
-    WalReader reader_;
-};
+    return {};
+}
 
 }  // namespace
 
 Result<RestorePlan> plan_restore(const config::Config& config, Repository& repository, const Target& target,
-                                 Timeline current) {
+                                 Timeline current, const std::string& last_archived) {
     const auto state = local_server(config).and_then(read_server_state);
     if (!state) return fail(state.error());
-    return Archive::of(repository, state->system_identifier).and_then([&](const Archive& archive) {
-        return Planner{config, repository, archive, *state}.run(target, current);
-    });
+    if (target.time > state->now)
+        return fail(ErrorCode::refused, describe(target) + " is in the future", "a time without a zone is in UTC");
+    const auto archive = Archive::of(repository, state->system_identifier);
+    if (!archive) return fail(archive.error());
+    const auto timelines = archive->timelines(current, target);
+    if (!timelines) return fail(timelines.error());
+
+    WalReader reader{node::server_files(config), repository.restore_command(),
+                     backup_dir_of(config) + "/wal." + node::random_secret()};
+    auto chosen = target;
+    chosen.timeline = timelines->back();
+    if (!chosen.point.empty())
+        if (auto found = find_point(*archive, *timelines, state->segment_bytes, reader, chosen); !found)
+            return fail(found.error());
+
+    auto plan = draft_plan(repository, *archive, chosen, current);
+    if (!plan) return plan;
+    plan->backup.segment_bytes = state->segment_bytes;
+    const auto range = wal_for(*archive, *plan, last_archived);
+    if (!range) return fail(range.error());
+    if (auto resolved = resolve_target(*plan, *range, reader); !resolved) return fail(resolved.error());
+
+    const auto is_new = [&](const auto& tablespace) { return !plan->tablespaces.contains(tablespace.first); };
+    if (chosen.timeline == current && std::ranges::none_of(state->tablespaces, is_new)) return plan;
+    return check_creates_no_tablespace(*plan, *range, reader).and_then([&] { return plan; });
 }
 
 Result<RestorePlan> plan_without_server(Repository& repository, const Target& target) {
     if (!target.point.empty())
-        return fail(ErrorCode::usage, "a new cluster cannot be restored to a restore point",
+        return fail(ErrorCode::usage, "a restore point can be found only on a node of the cluster",
                     "give its time or its LSN");
     const auto archive = Archive::of(repository, std::nullopt);
     if (!archive) return fail(archive.error());
+    const auto timelines = archive->timelines(archive->newest_timeline(), target);
+    if (!timelines) return fail(timelines.error());
 
-    auto newest = archive->backups().back().timeline;
-    for (const auto& name : archive->files())
-        if (name.ends_with(".history")) newest = std::max(newest, timeline_of_wal_file(name + name).value_or(newest));
+    auto chosen = target;
+    chosen.timeline = timelines->back();
+    auto draft = draft_plan(repository, *archive, chosen, timelines->front());
+    if (!draft) return draft;
 
-    return archive->timelines(newest, target).and_then([&](const std::vector<Timeline>& timelines) {
-        auto chosen = target;
-        chosen.timeline = timelines.back();
-        return archive->plan(chosen, newest);
-    });
+    const auto inventory = repository.inventory();
+    if (!inventory) return fail(inventory.error());
+    if (target.is_open_ended() && inventory->system && inventory->system != draft->backup.system_identifier) {
+        draft->shortfall = "the cluster has changed its major version since its last backup";
+        if (!target.accepts_partial)
+            return fail(ErrorCode::refused, draft->shortfall, "--partial restores the data from before that");
+    }
+    if (draft->backup.segment_bytes == 0) return draft;
+    return check_draft(*archive, *draft, target).and_then([&](const WalRange&) { return draft; });
+}
+
+Result<RestorePlan> complete_plan(Repository& repository, RestorePlan draft, const Target& target,
+                                  const server::ServerFiles& copy, bool is_shared_host) {
+    const auto control = server::read_control_data(copy.bin_dir, copy.data_dir);
+    if (!control) return fail(control.error());
+    draft.backup.segment_bytes = control->wal_segment_bytes.value_or(0);
+    if (draft.backup.segment_bytes == 0)
+        return fail("pg_control of the backup " + draft.backup.label + " has no segment size");
+    const auto archive = Archive::of(repository, draft.backup.system_identifier);
+    if (!archive) return fail(archive.error());
+    const auto range = check_draft(*archive, draft, target);
+    if (!range) return fail(range.error());
+
+    WalReader reader{copy, repository.restore_command(), copy.data_dir + "/pgsql_tmp.pgcm-wal"};
+    if (auto resolved = resolve_target(draft, *range, reader); !resolved) return fail(resolved.error());
+    if (is_shared_host)
+        if (auto safe = check_creates_no_tablespace(draft, *range, reader); !safe) return fail(safe.error());
+    if (!draft.target.is_open_ended()) return draft;
+    return fetch_partial_segment(repository, *archive, draft, copy).map([&] { return draft; });
 }
 
 Result<void> archive_until_now(const bootstrap::HostServer& primary, milliseconds timeout) {
@@ -236,8 +187,9 @@ Result<void> archive_until_now(const bootstrap::HostServer& primary, millisecond
 }
 
 std::string describe(const RestorePlan& plan) {
-    return fmt::format("the backup {} of {} ({}), and the WAL of timeline {} up to {}", plan.backup.label,
-                       output::time(plan.backup.ended), output::size(plan.backup.bytes), plan.target.timeline->value,
+    return fmt::format("the backup {} of {} ({}{}), and the WAL of timeline {} up to {}", plan.backup.label,
+                       output::time(plan.backup.ended), output::size(plan.backup.bytes),
+                       plan.backup.is_damaged ? ", WITH DAMAGED PAGES" : "", plan.target.timeline->value,
                        describe(plan.target));
 }
 
@@ -245,11 +197,18 @@ void to_json(nlohmann::json& json, const RestorePlan& plan) {
     json = {{"backup", plan.backup},
             {"target", plan.target},
             {"tablespaces", plan.tablespaces},
-            {"newest", plan.newest.value}};
+            {"newest", plan.newest.value},
+            {"reach", plan.reach ? to_string(*plan.reach) : ""},
+            {"shortfall", plan.shortfall}};
 }
 
 void from_json(const nlohmann::json& json, RestorePlan& plan) {
-    plan = {json.at("backup"), json.at("target"), json.at("tablespaces"), Timeline{json.at("newest")}};
+    plan = {json.at("backup"),
+            json.at("target"),
+            json.at("tablespaces"),
+            Timeline{json.at("newest")},
+            parse_lsn(json.value("reach", "")),
+            json.value("shortfall", "")};
 }
 
 }  // namespace pgcm::backup

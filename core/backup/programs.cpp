@@ -14,7 +14,6 @@
 #include "postgres/conninfo.hpp"
 
 namespace pgcm::backup {
-namespace {
 
 // pgBackRest ends with hints, and its first error is the cause.
 Error failure_of(const Outcome& outcome, const Invocation& invocation) {
@@ -26,8 +25,6 @@ Error failure_of(const Outcome& outcome, const Invocation& invocation) {
             base_name(invocation.argv.front()) + " failed: " + output::printable(without_secrets(cause->substr(7)));
     return error;
 }
-
-}  // namespace
 
 Result<Outcome> run_watched(Invocation invocation, const Watch& watch) {
     constexpr milliseconds watch_interval = 100ms;

@@ -16,6 +16,8 @@ inline constexpr milliseconds longest_silence = std::chrono::minutes{10};
 Result<Outcome> run_watched(Invocation invocation, const Watch& watch);
 // The same, and a program that fails is an error too.
 Result<void> run_to_success(const Invocation& invocation, const Watch& watch = {});
+// Of a program that has failed.
+Error failure_of(const Outcome& outcome, const Invocation& invocation);
 // Its standard output, of any length. It passes through a file in `work_dir`.
 Result<std::string> long_output_of(const Invocation& invocation, const std::string& work_dir);
 

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "backup/commands.hpp"
+#include "backup/inspection.hpp"
 #include "backup/orders.hpp"
 #include "backup/restore_host.hpp"
 #include "backup/restore_rules.hpp"
@@ -37,13 +38,12 @@ class RestoreCommand {
             if (done) done = send_order(agents_, node, Order::check_room, {{"plan", *plan}}).map([](const auto&) {});
         if (!done) return fail(done.error());
 
-        const auto text = fmt::format(
+        auto text = fmt::format(
             "All nodes restore {}.\nALL WRITES AFTER {} WILL BE DISCARDED: {}. Passwords and the membership stay as "
-            "they "
-            "are now; logical replication slots are lost.\nWrites go on until the copies are ready. The present data "
-            "is kept "
-            "until `pgcm restore --finish`.",
-            describe(*plan), describe(target), discarded(*plan));
+            "they are now; logical replication slots are lost, and unlogged tables become empty.\nWrites go on until "
+            "the copies are ready. The present data is kept, and no backup expires, until `pgcm restore --finish`.",
+            describe(*plan), describe(plan->target), discarded(*plan));
+        if (!plan->shortfall.empty()) text += "\nPARTIAL: " + plan->shortfall + ".";
         return carry_out(operation::new_operation(OperationKind::restore, "restore to " + describe(target)), plan,
                          restored_copy_name, text);
     }
@@ -61,10 +61,10 @@ class RestoreCommand {
                         fmt::format("the primary {} has no copy from before the restore", nodes_.front().str()),
                         "pgcm switchover --to " + shell_quoted(holders.front()));
         const auto text = fmt::format(
-            "The cluster returns to the copy {}, as it was when that restore began to stop the servers.\nALL WRITES "
-            "SINCE THEN WILL BE "
-            "DISCARDED. The present data is kept until `pgcm restore --finish`.",
-            name);
+            "The cluster returns to the copy {}, as it was when that restore began to stop the servers. Passwords and "
+            "the membership stay as they are now. Unlogged tables become empty unless {} was the primary then.\n"
+            "ALL WRITES SINCE THEN WILL BE DISCARDED. The present data is kept until `pgcm restore --finish`.",
+            name, nodes_.front().str());
         return carry_out(operation::new_operation(OperationKind::undo_restore, "undo of the restore"), std::nullopt,
                          name, text);
     }
@@ -77,7 +77,7 @@ class RestoreCommand {
 
         std::string text = "These copies will be deleted, and no undo is possible afterwards:";
         for (const auto& [name, holders] : *kept) text += fmt::format("\n  {} on {}", name, fmt::join(holders, ", "));
-        auto done = options_.agree(text);
+        auto done = options_.agree(text + "\n" + describe_local_expiry(cluster_.config()));
         OperationReport report{"finish_restore", options_.dry_run, {}};
         for (const auto& node : nodes_) {
             if (!done) break;

@@ -22,9 +22,10 @@ BackupKind next_kind(const Settings& settings, const ScheduleFacts& facts) {
 }
 
 std::optional<Backup> oldest_complete(const Backups& usable, const std::set<std::string>& archived,
-                                      const Lineage& lineage, std::uint64_t segment_bytes) {
+                                      const Lineage& lineage, std::uint64_t segment_bytes,
+                                      const std::string& last_archived) {
     for (const auto& backup : usable) {
-        const auto range = contiguous_wal(archived, lineage, backup.start, segment_bytes);
+        const auto range = contiguous_wal(archived, lineage, backup.start, segment_bytes, last_archived);
         if (range.missing.empty() && range.end >= backup.end) return backup;
     }
     return std::nullopt;

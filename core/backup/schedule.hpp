@@ -22,6 +22,7 @@ BackupKind next_kind(const Settings& settings, const ScheduleFacts& facts);
 
 // The oldest of these backups from which the archive is whole up to its newest WAL. Empty: there is none.
 std::optional<Backup> oldest_complete(const Backups& usable, const std::set<std::string>& archived,
-                                      const Lineage& lineage, std::uint64_t segment_bytes);
+                                      const Lineage& lineage, std::uint64_t segment_bytes,
+                                      const std::string& last_archived = {});
 
 }  // namespace pgcm::backup

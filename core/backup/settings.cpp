@@ -2,36 +2,26 @@
 
 #include <fmt/format.h>
 
-#include <boost/algorithm/string/trim.hpp>
+#include <charconv>
 #include <nlohmann/json.hpp>
-#include <set>
 
 #include "os/files.hpp"
-#include "postgres/conninfo.hpp"
+#include "output/units.hpp"
 
 namespace pgcm::backup {
 namespace {
 
 constexpr std::string_view lower_case_and_digits = "abcdefghijklmnopqrstuvwxyz0123456789";
 
-bool is_option_name(const std::string& name) {
-    return !name.empty() && name.find_first_not_of(std::string{lower_case_and_digits} + "-") == std::string::npos;
-}
-
-// pgcm passes these for each node, or needs its own values: a standby's host may not reach the primary's, and a link or
-// a tablespace that a restore maps by the file's rule could lead into the running server.
-bool is_left_to_pgcm(const std::string& name) {
-    static const std::set<std::string> names{"lock-path",      "spool-path", "log-level-console", "log-level-stderr",
-                                             "backup-standby", "link-all",   "link-map",          "resume",
-                                             "stanza",         "db-include", "db-exclude",        "recovery-option",
-                                             "archive-mode"};
-    const bool is_of_a_server = name.starts_with("pg") && name.size() > 2 && name.find_first_of("-0123456789") == 2;
-    const bool is_old_form = name.starts_with("db") && name != "db-timeout";
-    return is_of_a_server || is_old_form || name.starts_with("tablespace-map") || names.contains(name);
-}
-
-bool has_control_characters(std::string_view text) {
-    return std::ranges::any_of(text, [](char c) { return static_cast<unsigned char>(c) < ' '; });
+// pgBackRest ignores a passphrase without a cipher, and a cipher that one command lacks makes the stanza unusable.
+Result<void> check_cipher(const Settings& settings, int repository) {
+    const auto type = option_name(repository, "cipher-type");
+    for (const auto& option : settings.options)
+        if (option.name.starts_with(option_name(repository, "cipher")) && settings.value_of(type).empty())
+            return fail(ErrorCode::usage,
+                        fmt::format("the options have {}, but no {} for all commands", option.name, type),
+                        "set that to aes-256-cbc, or to none");
+    return {};
 }
 
 Result<void> check_repository(const Settings& settings) {
@@ -41,68 +31,54 @@ Result<void> check_repository(const Settings& settings) {
         return fail(ErrorCode::usage, "--program must be an absolute path");
     }
 
-    const auto* path = settings.find("repo1-path");
-    const bool is_remote = settings.find("repo1-host") != nullptr;
-    if (path == nullptr && !is_remote)
-        return fail(ErrorCode::usage, "no repository specified",
-                    "use --repository DIR, or --options with a file that sets repo1-path");
-    if (path != nullptr && (!path->value.starts_with('/') || has_control_characters(path->value)))
-        return fail(ErrorCode::usage, "the repository must be an absolute path");
-    if (is_remote && settings.every > 0ms)
-        return fail(ErrorCode::usage, "with repo1-host, pgBackRest takes backups only on that host",
+    const auto numbers = settings.repositories();
+    for (const int number : numbers.empty() ? std::set{1} : numbers) {
+        const auto path = settings.value_of(option_name(number, "path"));
+        const bool is_first = numbers.empty() || number == *numbers.begin();
+        if (path.empty() && is_first && !settings.is_remote(number))
+            return fail(ErrorCode::usage, "no repository specified",
+                        "use --repository DIR, or --options with a file that sets " + option_name(number, "path"));
+        if (!path.empty() && (!path.starts_with('/') || has_control_characters(path)))
+            return fail(ErrorCode::usage, "the repository must be an absolute path");
+        if (auto valid = check_cipher(settings, number); !valid) return valid;
+    }
+    if (settings.is_remote(*numbers.begin()) && settings.every > 0ms)
+        return fail(ErrorCode::usage,
+                    fmt::format("with repo{}-host, pgBackRest takes backups only on that host", *numbers.begin()),
                     "schedule them there, and use --every off");
     return {};
 }
 
 }  // namespace
 
-const Option* Settings::find(std::string_view name) const {
-    const auto found =
-        std::ranges::find_if(options, [&](const Option& one) { return one.command.empty() && one.name == name; });
-    return found == options.end() ? nullptr : &*found;
+std::string Settings::value_of(std::string_view name, std::string_view command) const {
+    for (const auto section : {command, std::string_view{}})
+        for (const auto& option : options)
+            if (option.command == section && option.name == name) return option.value;
+    return "";
 }
 
-Result<std::vector<Option>> parse_options(std::string_view text, const std::string& name, const std::string& stanza) {
-    std::vector<Option> global, of_stanza;
-    std::string section = "global", command;
-    int number = 0;
-    for (auto line : postgres::split(text, '\n')) {
-        ++number;
-        boost::trim(line);
-        if (line.empty() || line.starts_with('#')) continue;
-        const auto wrong = [&](std::string_view what) {
-            return fail(ErrorCode::usage, fmt::format("{}:{}: {}", name, number, what));
-        };
-
-        if (line.starts_with('[') && line.ends_with(']')) {
-            const auto colon = std::min(line.find(':'), line.size() - 1);
-            section = line.substr(1, colon - 1);
-            command = colon + 1 < line.size() ? line.substr(colon + 1, line.size() - colon - 2) : "";
-            if (!command.empty() && !is_option_name(command)) return wrong("invalid section");
-            continue;
-        }
-
-        const auto equals = line.find('=');
-        Option option{command, boost::trim_copy(line.substr(0, equals)), ""};
-        if (equals != std::string::npos) option.value = boost::trim_copy(line.substr(equals + 1));
-        if (!is_option_name(option.name) || option.value.empty() || has_control_characters(option.value))
-            return wrong("expected NAME=VALUE, as in pgbackrest.conf");
-        // pgBackRest still accepts the names from before it had several repositories.
-        if (option.name.starts_with("repo-")) option.name.insert(4, "1");
-        if (option.name.starts_with("retention-")) option.name.insert(0, "repo1-");
-
-        if (is_left_to_pgcm(option.name)) continue;
-        if (section == "global") global.push_back(option);
-        if (section == stanza) of_stanza.push_back(option);
+std::set<int> Settings::repositories() const {
+    constexpr std::string_view prefix = "repo";
+    std::set<int> numbers;
+    for (const auto& [command, name, value] : options) {
+        int number = 0;
+        if (name.starts_with(prefix)) std::from_chars(name.data() + prefix.size(), name.data() + name.size(), number);
+        if (number > 0 && command.empty()) numbers.insert(number);
     }
+    return numbers;
+}
 
-    std::erase_if(global, [&](const Option& option) {
-        return std::ranges::any_of(of_stanza, [&](const Option& own) {
-            return own.name == option.name && (own.command.empty() || own.command == option.command);
-        });
-    });
-    global.insert(global.end(), of_stanza.begin(), of_stanza.end());
-    return global;
+bool Settings::is_remote(int repository) const {
+    return !value_of(option_name(repository, "host")).empty();
+}
+
+std::string option_name(int repository, std::string_view name) {
+    return fmt::format("repo{}-{}", repository, name);
+}
+
+bool has_control_characters(std::string_view text) {
+    return std::ranges::any_of(text, [](char c) { return static_cast<unsigned char>(c) < ' '; });
 }
 
 Result<Settings> completed(Settings settings) {
@@ -115,9 +91,8 @@ Result<Settings> completed(Settings settings) {
     if (auto valid = check_repository(settings); !valid) return fail(valid.error());
     if (!settings.program.empty()) return settings;
 
-    const std::vector<Option> defaults{{"", "repo1-retention-full", "2"},
-                                       {"", "start-fast", "y"},
-                                       {"", "compress-type", "lz4"},
+    const std::vector<Option> defaults{{"", "start-fast", "y"},
+                                       {"", "compress-type", settings.value_of("compress") == "n" ? "none" : "lz4"},
                                        {"", "log-level-file", "off"}};
     for (const auto& option : defaults)
         if (std::ranges::count(settings.options, option.name, &Option::name) == 0) settings.options.push_back(option);
@@ -143,9 +118,16 @@ std::string pgbackrest_conf(const Settings& settings, const std::string& work_di
 
 std::string describe(const Settings& settings) {
     if (!settings.program.empty()) return "the repository of " + settings.program;
+    return output::joined(
+        settings.repositories(), [&](int number) { return describe(settings, number); }, " and ");
+}
+
+std::string describe(const Settings& settings, int repository) {
     std::string place;
-    for (const auto* name : {"repo1-type", "repo1-host", "repo1-s3-bucket", "repo1-path"})
-        if (const auto* option = settings.find(name)) place += (place.empty() ? "" : ":") + option->value;
+    for (const auto* name :
+         {"type", "host", "sftp-host", "s3-endpoint", "s3-bucket", "gcs-bucket", "azure-container", "path"})
+        if (const auto value = settings.value_of(option_name(repository, name)); !value.empty())
+            place += (place.empty() ? "" : ":") + value;
     return fmt::format("the stanza {} in {}", settings.stanza, place);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // What `pgcm backup setup` stores for all nodes: where the repository is, and when backups are due.
 #include <nlohmann/json_fwd.hpp>
+#include <set>
 #include <vector>
 
 #include "model/error.hpp"
@@ -23,20 +24,26 @@ struct Settings {
 
     // `pgcm backup off` stores settings without a repository.
     bool is_off() const { return options.empty() && program.empty(); }
-    // Null: not set for all commands.
-    const Option* find(std::string_view name) const;
+    // For that command, or for all. Empty: not set.
+    std::string value_of(std::string_view name, std::string_view command = {}) const;
+    // The numbers of pgBackRest's repositories. Restores use the first.
+    std::set<int> repositories() const;
+    // pgBackRest then takes its backups only on that host.
+    bool is_remote(int repository) const;
     bool operator==(const Settings&) const = default;
 };
 
-// The options that apply to that stanza, without those that describe a host. `name` is that of the file, for errors,
-// which never quote a value. Error: usage.
-Result<std::vector<Option>> parse_options(std::string_view text, const std::string& name, const std::string& stanza);
-// Adds pgcm's defaults. Error: usage.
+// "repo2-path" for 2 and "path".
+std::string option_name(int repository, std::string_view name);
+bool has_control_characters(std::string_view text);
+
+// Adds pgcm's defaults, except the retention, which depends on the repository (retention.hpp). Error: usage.
 Result<Settings> completed(Settings settings);
 // `work_dir` is for this host's locks and spool files.
 std::string pgbackrest_conf(const Settings& settings, const std::string& work_dir);
 // Without secrets.
 std::string describe(const Settings& settings);
+std::string describe(const Settings& settings, int repository);
 
 void to_json(nlohmann::json& json, const Settings& settings);
 void from_json(const nlohmann::json& json, Settings& settings);

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <boost/algorithm/string/replace.hpp>
-#include <fstream>
 #include <thread>
 
+#include "backup/recovery_check.hpp"
 #include "bootstrap/programs.hpp"
 #include "os/clock.hpp"
 #include "os/file_transfer.hpp"
@@ -13,6 +13,7 @@
 #include "postgres/timeline_history.hpp"
 #include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/own_files.hpp"
+#include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/used_places.hpp"
 #include "upgrade/programs.hpp"
 #include "upgrade/trial_server.hpp"
@@ -24,9 +25,15 @@ namespace {
 constexpr std::uint64_t least_free_bytes = std::uint64_t{64} << 20U;
 
 // An LSN names the first record that is left out, whether it comes from pg_waldump or from pg_current_wal_lsn().
-std::vector<std::string> target_options(const Target& target) {
+std::vector<std::string> target_options(const std::optional<RestorePlan>& plan) {
+    // A number needs the timeline's history file, which may be older than the repository.
+    const auto target = plan ? plan->target : Target{};
+    const bool changes_timeline = plan && target.timeline != plan->backup.timeline;
     std::vector<std::string> options{"--recovery_target_timeline=" +
-                                     (target.timeline ? to_string(*target.timeline) : "current")};
+                                     (changes_timeline ? to_string(target.timeline.value()) : "current")};
+    // The site's files may still have the target of an earlier restore.
+    for (const auto* name : server::recovery_targets) options.push_back(fmt::format("--{}=", name));
+
     if (target.lsn) {
         options.insert(options.end(),
                        {"--recovery_target_lsn=" + to_string(*target.lsn), "--recovery_target_inclusive=off"});
@@ -36,13 +43,6 @@ std::vector<std::string> target_options(const Target& target) {
         options.insert(options.end(), {"--recovery_target_time=" + time, "--recovery_target_inclusive=on"});
     }
     return options;
-}
-
-bool has_stopped_at_target(const std::string& log_file) {
-    std::ifstream log{log_file};
-    for (std::string line; std::getline(log, line);)
-        if (line.starts_with("LOG:  recovery stopping ")) return true;
-    return false;
 }
 
 bool accepts_connections(const std::string& data_dir) {
@@ -87,6 +87,12 @@ bool SideCopy::exists() const {
     return pgcm::exists(path_).value_or(true);
 }
 
+server::ServerFiles SideCopy::files() const {
+    // The file may be the data directory's own, of which the copy has a duplicate.
+    const bool has_own_file = files_.config_file.empty() || is_within(files_.config_file, files_.data_dir);
+    return {path_, files_.bin_dir, has_own_file ? "" : files_.config_file, files_.state_dir};
+}
+
 Result<void> SideCopy::check_room(const RestorePlan& plan) const {
     if (const auto obstacle = server::clone_obstacle(files_); !obstacle.empty())
         return fail(ErrorCode::refused, "cannot restore beside the data directory: " + obstacle);
@@ -94,7 +100,7 @@ Result<void> SideCopy::check_room(const RestorePlan& plan) const {
 
     // The backup does not say how its size is divided among the tablespaces.
     std::map<std::uint64_t, std::uint64_t> free{{file_system_of(path_), free_bytes_at(path_)}};
-    for (const auto& [oid, location] : plan.tablespaces) {
+    for (const auto& [oid, location] : host_ == Host::spare ? Tablespaces{} : plan.tablespaces) {
         if (refusal(existing_parent(location), to_write))
             return fail(ErrorCode::refused, "the backup has a tablespace in " + location + ", which cannot be created",
                         "create that directory for the server's user");
@@ -115,6 +121,10 @@ Result<void> SideCopy::check_room(const RestorePlan& plan) const {
 Tablespaces SideCopy::places_for(const Tablespaces& tablespaces, const std::string& stamp) const {
     Tablespaces places;
     for (const auto& [oid, location] : tablespaces) {
+        if (host_ == Host::spare) {
+            places[oid] = server::own_place(parent_of(path_), "tablespace-" + oid);
+            continue;
+        }
         const bool is_free = names_in(location).value_or(Paths{}).empty();
         places[oid] = host_ == Host::fresh && is_free ? location : server::place_for_clone(files_, location, stamp);
     }
@@ -147,7 +157,8 @@ Result<void> SideCopy::restore(Repository& repository, const RestorePlan& plan, 
     if (done) done = check_tablespace_links(places);
     if (const auto wal = files_.data_dir + "/pg_wal"; done && is_link(wal))
         done = server::move_wal(path_, server::wal_place_for_clone(files_, real_place(wal), stamp, false));
-    return done;
+    // A site's program need not have synced it.
+    return done.and_then([this] { return server::sync_data_directory(path_); });
 }
 
 Result<void> SideCopy::adopt_configuration() const {
@@ -172,24 +183,26 @@ Result<void> SideCopy::prepare_recovery() const {
     return done;
 }
 
-Result<void> SideCopy::recover(const Repository& repository, const Target& target, const Watch& watch) const {
-    return run_server(repository, target, {}, watch).and_then([this] {
+Result<void> SideCopy::recover(const Repository& repository, const RestorePlan& plan, const Watch& watch) const {
+    return run_server(repository, plan, {}, watch).and_then([this] {
         return server::prepare_standby(path_, server::Upstream{});
     });
 }
 
-Result<void> SideCopy::promote(const Repository& repository, const Target& target, const Work& work,
+Result<void> SideCopy::promote(Repository& repository, const std::optional<RestorePlan>& plan, const Work& work,
                                const Watch& watch) const {
-    return run_server(repository, target, work, watch).and_then([this] { return correct_newest_history(path_); });
+    const auto check_and_work = [&](const bootstrap::HostServer& server) {
+        const auto reached = plan ? check_recovery(repository, *plan, server) : Result<std::string>{};
+        return reached.and_then([&](const std::string& text) { return work(server, text); });
+    };
+    return run_server(repository, plan, check_and_work, watch).and_then([this] {
+        return correct_newest_history(path_);
+    });
 }
 
-Result<void> SideCopy::run_server(const Repository& repository, const Target& target, const Work& work,
-                                  const Watch& watch) const {
-    const auto version = prepare_recovery().and_then([this] { return server::major_version(path_); });
+Result<bootstrap::HostServer> SideCopy::private_server() const {
+    const auto version = server::major_version(path_);
     if (!version) return fail(version.error());
-    // The file may be the data directory's own, of which the copy has a duplicate.
-    const bool has_own_file = files_.config_file.empty() || is_within(files_.config_file, files_.data_dir);
-    const upgrade::Copy copy{*version, {path_, files_.bin_dir, has_own_file ? "" : files_.config_file}};
     bootstrap::HostServer server{.version = std::to_string(*version),
                                  .name = {},
                                  .data_dir = path_,
@@ -199,54 +212,94 @@ Result<void> SideCopy::run_server(const Repository& repository, const Target& ta
                                  .passfile = {},
                                  .superuser = {}};
     server.superuser.set("user", server.owner);
+    return server;
+}
 
+Invocation SideCopy::postgres_for(const bootstrap::HostServer& server) const {
+    const upgrade::Copy copy{std::stoi(server.version), {path_, files_.bin_dir, files().config_file}};
     auto postgres = upgrade::trial_invocation(copy, server);
     auto& options = postgres.argv;
     std::ranges::copy(upgrade::private_server_options(copy, work_dir_), std::back_inserter(options));
-    // Without hot standby, recovery accepts lower limits than the primary had.
-    options.insert(options.end(),
-                   {"--fsync=on", "--shared_buffers=256MB", "--hot_standby=off", "--autovacuum=off",
-                    "--archive_mode=on", "--archive_command=", "--archive_cleanup_command=", "--recovery_end_command=",
-                    "--recovery_min_apply_delay=0", "--restore_command=" + repository.restore_command(),
-                    work ? "--recovery_target_action=promote" : "--recovery_target_action=shutdown"});
-    if (constexpr int first_with_library = 15; *version >= first_with_library)
+    options.insert(options.end(), {"--fsync=on", "--shared_buffers=256MB", "--autovacuum=off",
+                                   "--archive_command=", "--log_error_verbosity=default"});
+    if (constexpr int first_with_library = 15; copy.version >= first_with_library)
         options.emplace_back("--archive_library=");
-    std::ranges::copy(target_options(target), std::back_inserter(options));
     postgres.log_file = work_dir_ + "/server.log";
+    return postgres;
+}
+
+Result<void> SideCopy::run_server(const Repository& repository, const std::optional<RestorePlan>& plan,
+                                  const Ready& work, const Watch& watch) const {
+    const auto server = prepare_recovery().and_then([this] { return private_server(); });
+    if (!server) return fail(server.error());
+
+    auto postgres = postgres_for(*server);
+    // Without hot standby, recovery accepts lower limits than the primary had.
+    postgres.argv.insert(postgres.argv.end(),
+                         {"--hot_standby=off", "--archive_mode=on",
+                          "--archive_cleanup_command=", "--recovery_end_command=", "--recovery_min_apply_delay=0",
+                          "--restore_command=" + repository.restore_command(),
+                          work ? "--recovery_target_action=promote" : "--recovery_target_action=shutdown"});
+    std::ranges::copy(target_options(plan), std::back_inserter(postgres.argv));
     postgres.silence = longest_silence;
 
-    // PostgreSQL 12 is promoted at the end of the archive, even before its target.
-    const auto is_at_target = [&] { return (!target.time && !target.lsn) || has_stopped_at_target(postgres.log_file); };
     bool is_stopping = false;
     const auto ended = run_watched(postgres, [&]() -> Result<void> {
         if (is_stopping) return {};
         if (free_bytes_at(path_ + "/pg_wal") < least_free_bytes)
             return fail("the disk of " + path_ + " is nearly full");
         if (!accepts_connections(path_)) return watch ? watch() : Result<void>{};
-        if (!work || !is_at_target()) return fail("recovery ended before " + describe(target));
+        // PostgreSQL 12 is promoted at the end of the archive, even before its target. Later versions fail there.
+        if (!work) return fail("recovery ended before " + describe(plan.value().target));
 
         is_stopping = true;
-        return work(server).and_then([&] {
-            return bootstrap::run_program(
-                upgrade::server_program(copy, "pg_ctl", {"stop", "--no-wait", "-m", "fast", "-D", path_}));
-        });
+        return work(*server).and_then([this] { return signal_stop("fast"); });
     });
 
     auto is_gone = end_processes();
     if (!ended) return fail(ended.error());
-    if (ended->ok() && (work ? is_stopping : is_at_target())) return is_gone;
+    if (ended->ok() && (is_stopping || !work)) return is_gone;
     return fail("recovery failed: " + recovery_failure(server::log_tail(postgres.log_file)),
                 "see " + postgres.log_file);
+}
+
+Result<bootstrap::HostServer> SideCopy::start() const {
+    // Also for whoever starts it by hand.
+    auto server =
+        server::set_parameters(path_, {{"archive_mode", "off"}}).and_then([this] { return private_server(); });
+    if (!server) return server;
+    auto postgres = postgres_for(*server);
+    postgres.detached_children = true;
+    auto launched = launch(postgres);
+    if (!launched) return fail(launched.error());
+
+    const SystemClock clock;
+    for (const auto deadline = clock.now() + 60s; clock.now() < deadline && !launched->ended();
+         std::this_thread::sleep_for(50ms))
+        if (accepts_connections(path_)) return server;
+    return fail("the copy did not start: " + recovery_failure(server::log_tail(postgres.log_file)),
+                "see " + postgres.log_file);
+}
+
+bool SideCopy::is_running() const {
+    return accepts_connections(path_) && !server::refuse_if_running(files());
+}
+
+Result<void> SideCopy::signal_stop(const std::string& mode) const {
+    return bootstrap::run_program(upgrade::server_program({0, {path_, files_.bin_dir, ""}}, "pg_ctl",
+                                                          {"stop", "--no-wait", "-m", mode, "-D", path_}));
+}
+
+Result<void> SideCopy::stop() const {
+    return is_running() ? signal_stop("immediate").and_then([this] { return end_processes(); }) : Result<void>{};
 }
 
 // Of a server whose worker was killed. They end by themselves once they miss the postmaster.
 Result<void> SideCopy::end_processes() const {
     const SystemClock clock;
-    auto copy = files_;
-    copy.data_dir = path_;
     for (const auto deadline = clock.now() + 30s;; std::this_thread::sleep_for(50ms)) {
         reap_ended();
-        if (auto idle = server::refuse_if_running(copy); idle || clock.now() >= deadline) return idle;
+        if (auto idle = server::refuse_if_running(files()); idle || clock.now() >= deadline) return idle;
     }
 }
 

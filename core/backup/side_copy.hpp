@@ -11,14 +11,16 @@ std::string recovery_failure(const std::string& log);
 
 class SideCopy {
   public:
-    // Whether it is beside a server of the same cluster, whose tablespaces and configuration it then respects.
-    enum class Host { node, fresh };
+    // `node`: beside a server of the same cluster, whose tablespaces and configuration it respects. `fresh`: it gets
+    // the backup's tablespace locations. `spare`: it keeps its tablespaces beside itself.
+    enum class Host { node, fresh, spare };
 
     // `files` are those of the data directory. `work_dir` is created for the socket and the log.
     SideCopy(server::ServerFiles files, std::string name, std::string work_dir, Host host = Host::node);
 
     const std::string& path() const { return path_; }
     bool exists() const;
+    server::ServerFiles files() const;
 
     // Error: refused, if the copy would not fit, or could not take the data directory's place.
     Result<void> check_room(const RestorePlan& plan) const;
@@ -28,12 +30,18 @@ class SideCopy {
     Result<void> adopt_configuration() const;
 
     // Replays up to the target, and stops there as a standby.
-    Result<void> recover(const Repository& repository, const Target& target, const Watch& watch) const;
-    // Replays up to the target, begins a timeline that the archive does not have, and calls `work` with that server.
-    // The new WAL stays in pg_wal, to be archived if the copy is ever used.
-    using Work = std::function<Result<void>(const bootstrap::HostServer&)>;
-    Result<void> promote(const Repository& repository, const Target& target, const Work& work,
+    Result<void> recover(const Repository& repository, const RestorePlan& plan, const Watch& watch) const;
+    // Replays up to the target, begins a timeline that the archive does not have, and calls `work` with that server and
+    // the result of check_recovery(). A copy without a plan replays its own timeline. The new WAL stays in pg_wal, to
+    // be archived if the copy is ever used.
+    using Work = std::function<Result<void>(const bootstrap::HostServer&, const std::string& reached)>;
+    Result<void> promote(Repository& repository, const std::optional<RestorePlan>& plan, const Work& work,
                          const Watch& watch) const;
+
+    // Starts a promoted copy, which then outlives this process. It can never archive again.
+    Result<bootstrap::HostServer> start() const;
+    bool is_running() const;
+    Result<void> stop() const;
 
     Result<void> remove() const;
 
@@ -41,8 +49,12 @@ class SideCopy {
     Tablespaces places_for(const Tablespaces& tablespaces, const std::string& stamp) const;
     Result<void> check_tablespace_links(const Tablespaces& places) const;
     Result<void> prepare_recovery() const;
-    Result<void> run_server(const Repository& repository, const Target& target, const Work& work,
+    Result<bootstrap::HostServer> private_server() const;
+    Invocation postgres_for(const bootstrap::HostServer& server) const;
+    using Ready = std::function<Result<void>(const bootstrap::HostServer&)>;
+    Result<void> run_server(const Repository& repository, const std::optional<RestorePlan>& plan, const Ready& work,
                             const Watch& watch) const;
+    Result<void> signal_stop(const std::string& mode) const;
     Result<void> end_processes() const;
 
     server::ServerFiles files_;

@@ -18,7 +18,9 @@ class SiteProgram final : public Repository {
     std::string archive_command() const override { return command_word(program_) + R"( push "%p" %f)"; }
     std::string restore_command() const override { return command_word(program_) + R"( fetch %f "%p")"; }
 
-    Result<void> create(const bootstrap::HostServer& primary) override {
+    Result<std::vector<std::string>> check_options() override { return {}; }
+
+    Result<void> create(const bootstrap::HostServer& primary, const Systems& /*own*/) override {
         return run_to_success(on_server(primary, {"create"}));
     }
 
@@ -31,6 +33,12 @@ class SiteProgram final : public Repository {
             on_server(primary, {"backup", order.is_full ? "full" : "incremental", order.keeps_old ? "keep" : "expire"});
         return run_to_success(invocation, watch);
     }
+
+    Result<Inventory> inventory() override {
+        return backups().map([](const Backups& all) { return Inventory{.backups = all}; });
+    }
+
+    Result<Addresses> writers(const Backup& /*backup*/) override { return {}; }
 
     Result<Backups> backups() override {
         return list([](const nlohmann::json& entries) {
@@ -48,10 +56,10 @@ class SiteProgram final : public Repository {
         });
     }
 
-    Result<std::set<std::string>> wal_files(const Backup& backup) override {
+    Result<ArchiveListing> wal_files(const Backup& backup) override {
         return long_output_of(call({"wal", backup.label}), work_dir_).map([](const std::string& text) {
             const auto names = postgres::split(text, '\n');
-            return std::set<std::string>{names.begin(), names.end()};
+            return ArchiveListing{{names.begin(), names.end()}};
         });
     }
 

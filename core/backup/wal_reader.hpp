@@ -8,9 +8,14 @@ namespace pgcm::backup {
 struct WalRecord {
     Lsn lsn;
     std::string description;  // "RESTORE_POINT before deploy"
+    std::string manager{};    // "XLOG"
 
     // Of a commit or an abort.
     std::optional<WallTime> end_of_transaction() const;
+    // A client may have been told of it: a commit, or a step of a prepared transaction.
+    bool is_acknowledged() const;
+    // It changes a database or a tablespace as a whole, whether or not its transaction commits.
+    bool is_irreversible() const;
 };
 // A line of pg_waldump, in UTC.
 std::optional<WalRecord> parse_wal_record(std::string_view line);
@@ -27,7 +32,7 @@ class WalReader {
 
     using Matches = std::function<bool(const WalRecord&)>;
     enum class From { first, last };
-    // The first or the last such record of that resource manager. Empty: there is none.
+    // The first or the last such record of that resource manager, or of any if that is empty. Empty: there is none.
     Result<std::optional<WalRecord>> find(std::vector<std::string> segments, From from, const std::string& manager,
                                           const Matches& matches);
 

@@ -29,7 +29,8 @@ std::optional<BackupStatus> load_backup_status(const std::string& state_dir) try
                         parse_time(document.at("retry_at").get<std::string>()).value(),
                         document.at("served_request"),
                         document.at("verified"),
-                        document.at("had_gap")};
+                        document.at("had_gap"),
+                        parse_time(document.value("list_at", "")).value_or(WallTime{})};
 } catch (const std::exception&) {
     return std::nullopt;
 }
@@ -44,7 +45,8 @@ Result<void> store_backup_status(const std::string& state_dir, const BackupStatu
                                           {"retry_at", format_time(status.retry_at)},
                                           {"served_request", status.served_request},
                                           {"verified", status.verified},
-                                          {"had_gap", status.had_gap}};
+                                          {"had_gap", status.had_gap},
+                                          {"list_at", format_time(status.list_at)}};
     return write_durably(backup_status_path(state_dir),
                          document.dump(2, ' ', true, nlohmann::json::error_handler_t::replace) + "\n");
 }

@@ -15,6 +15,7 @@ struct BackupStatus {
     std::string served_request{};          // the id of the last `pgcm backup now` that has ended
     std::string verified{};                // the backups, timeline and tablespaces for which `window->from` holds
     bool had_gap = false;                  // at the last run
+    WallTime list_at{};                    // when the archive is listed again, even if `verified` holds
 };
 
 // These block. Empty: there is none, or it is damaged.

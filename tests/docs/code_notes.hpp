@@ -108,7 +108,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::upgrade_unfinished, {"warning or notice", "A warning after 24 hours."}},
     {AlertCode::restore_unfinished, {"warning or notice", "A warning after 24 hours."}},
     {AlertCode::archive_gap, {"warning", "Until the WAL is in the archive, or a later base backup has ended."}},
-    {AlertCode::backup_failed, {"warning", "The repository does not answer, or the last scheduled backup failed."}},
+    {AlertCode::backup_failed, {"warning", "The repository is away or lacks WAL, or the last backup failed."}},
 };
 
 // Only where the message leaves something out.

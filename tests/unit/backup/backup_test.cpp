@@ -1,7 +1,10 @@
 // The rules of backups and restores that need no server.
 #include <gtest/gtest.h>
 
+#include "backup/branches.hpp"
+#include "backup/options_file.hpp"
 #include "backup/restore_rules.hpp"
+#include "backup/retention.hpp"
 #include "backup/schedule.hpp"
 #include "backup/side_copy.hpp"
 #include "backup/wal_reader.hpp"
@@ -106,6 +109,10 @@ TEST(Schedule, ABackupIsDueByItsAgeOrAfterAChange) {
     EXPECT_EQ(due_backup(settings, facts), BackupKind::full);
 }
 
+Result<std::vector<Option>> parse_options(const std::string& text, const std::string& name, const std::string& stanza) {
+    return read_options({{name, text}}, stanza, "main").map([](const SiteOptions& site) { return site.options; });
+}
+
 TEST(Options, TheStanzaOverridesGlobalOnesAndHostsAreLeftOut) {
     const auto options = parse_options(
         "# a comment\r\nrepo-path = "
@@ -131,6 +138,85 @@ TEST(Options, ErrorsNameTheLineAndNoValue) {
     EXPECT_FALSE(completed({"main", {{"", "repo1-host", "vault"}}}));
     EXPECT_TRUE(completed({"main", {{"", "repo1-host", "vault"}}, "", 0ms}));
     EXPECT_EQ(command_word("/a b/100%"), "'/a b/100%%'");
+}
+
+TEST(Options, NoCipherIsLeftOut) {
+    const std::string prod = "[prod]\nrepo1-cipher-type=aes-256-cbc\n";
+    const auto stanza = [](const std::string& text, const std::string& given) {
+        return read_options({{"file", text}}, given, "main").value_or(SiteOptions{"refused"}).stanza;
+    };
+    EXPECT_EQ(stanza(prod, ""), "prod");
+    EXPECT_EQ(stanza(prod, "prd"), "refused");
+    EXPECT_EQ(stanza(prod + "[test]\n", ""), "refused");
+    EXPECT_EQ(stanza(prod + "[test]\n", "test"), "test");
+    EXPECT_EQ(stanza("[prod]\npg1-path=/data\n", ""), "main") << "as in 0.2.0";
+    EXPECT_FALSE(completed({"main", {{"", "repo1-path", "/backup"}, {"", "repo1-cipher-pass", "secret"}}}));
+}
+
+TEST(Retention, IsNotInventedForExistingBackups) {
+    const Option path{"", "repo1-path", "/backup"}, ten{"", "repo1-retention-full", "10"},
+        days{"", "repo1-retention-full-type", "time"};
+    const Settings plain{"main", {path}};
+    EXPECT_EQ(implied_retention(plain, 1, {}, true).at(0).value, "2");
+    EXPECT_TRUE(implied_retention(plain, 1, {}, false).empty());
+    EXPECT_TRUE(implied_retention({"main", {path, days}}, 1, {}, true).empty());
+    EXPECT_EQ(implied_retention(plain, 1, {"main", {path, ten, days}}, false), (std::vector{ten, days}));
+    EXPECT_TRUE(implied_retention(plain, 1, {"other", {path, ten}}, false).empty());
+    EXPECT_FALSE(retention_of({"main", {path, ten, {"backup", "expire-auto", "n"}}}, 1).expires());
+}
+
+TEST(Retention, ListsWhatTheNextFullBackupExpires) {
+    using Labels = std::vector<std::string>;
+    Backups all{backup_at("full", 1, 1, noon), backup_at("diff", 1, 2, noon), backup_at("incr", 1, 3, noon),
+                backup_at("full", 1, 4, noon + 48h)};
+    const auto now = noon + 96h;
+    EXPECT_EQ(expiring_backups(all, {.full = 2}, now), (Labels{"full1", "diff2", "incr3"}));
+    EXPECT_EQ(expiring_backups(all, {.full = 3, .differential = 2}, now), (Labels{"diff2", "incr3"}));
+    EXPECT_EQ(expiring_backups(all, {.full = 3, .is_in_days = true}, now), Labels{});
+    EXPECT_EQ(expiring_backups(all, {.full = 1, .is_in_days = true}, now).size(), 3U);
+
+    all.back().is_damaged = true;
+    EXPECT_EQ(expiring_backups(all, {.full = 2}, now), Labels{});
+    EXPECT_EQ(full_backups_to_keep(all, 1, [](const Backup& backup) { return !backup.is_damaged; }), 2);
+}
+
+TEST(Catalog, ThePrimaryAndTheHistoryShowThatTheLastSegmentsAreMissing) {
+    const auto missing = [](const std::set<std::string>& archived, const std::string& last_archived) {
+        return contiguous_wal(archived, third, Lsn{2 * segment}, segment, last_archived).missing;
+    };
+    EXPECT_EQ(missing(segments(1, 2, 4), "000000010000000000000004"), "");
+    EXPECT_EQ(missing(segments(1, 2, 4), "000000030000000000000005"), "000000030000000000000005");
+    EXPECT_EQ(missing(segments(1, 2, 3), ""), "000000010000000000000004");
+}
+
+// Timeline 2 began in segment 5, and its history file was archived a minute after noon.
+bool is_ambiguous(const std::string& history, std::uint64_t last_of_first, WallTime stored_at,
+                  Target target = {{}, {}, {}, Timeline{2}}) {
+    ArchiveListing listing{segments(2, 5, 6, segments(1, 2, last_of_first)), {{"00000002.history", noon + 1min}}};
+    for (const auto& name : listing.names) listing.stored_at[name] = stored_at;
+    return !rival_timelines(listing, {{Timeline{2}, history}}, target, segment).empty();
+}
+
+TEST(Branches, AFailoverIsNoChoiceUnlessTheOldTimelineWentOn) {
+    const std::string promotion = "1\t0/5000100\tno recovery target specified\n";
+    EXPECT_FALSE(is_ambiguous(promotion, 4, noon + 1h));
+    EXPECT_FALSE(is_ambiguous(promotion, 5, noon));
+    EXPECT_TRUE(is_ambiguous(promotion, 5, noon + 1h));
+    EXPECT_TRUE(is_ambiguous(promotion, 6, noon));
+}
+
+TEST(Branches, OnlyARestoreInPlaceEndsTheOldTimeline) {
+    const std::string by_hand = "1\t0/5000100\tbefore X";
+    const auto trial = with_departure(by_hand, {noon, Timeline{1}, Departure::Kind::new_cluster});
+    EXPECT_TRUE(is_ambiguous(by_hand + "\n", 5, noon));
+    EXPECT_TRUE(is_ambiguous(trial, 9, noon));
+    EXPECT_FALSE(is_ambiguous(trial, 9, noon, {noon - 1s, {}, {}, Timeline{1}}));
+    EXPECT_FALSE(is_ambiguous(with_departure(by_hand, {noon, Timeline{1}, Departure::Kind::in_place}), 9, noon));
+
+    const auto released = by_hand + "; pgcm restore at 2026-05-01T12:00:00.500000Z left timeline 1\n";
+    EXPECT_FALSE(is_ambiguous(released, 9, noon));
+    EXPECT_TRUE(is_ambiguous(released, 9, noon - 1h));
+    EXPECT_TRUE(is_ambiguous(released, 9, noon + 1h));
 }
 
 TEST(WalRecords, AreReadFromPgWaldump) {

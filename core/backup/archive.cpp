@@ -1,0 +1,63 @@
+#include "backup/archive.hpp"
+
+#include "output/units.hpp"
+#include "postgres/timeline_history.hpp"
+
+namespace pgcm::backup {
+
+Result<Archive> Archive::of(Repository& repository, const std::optional<std::uint64_t>& system_identifier) {
+    const auto all = repository.backups();
+    if (!all) return fail(all.error());
+    const auto ours = all->empty() ? *all : backups_of(*all, system_identifier.value_or(all->back().system_identifier));
+    if (ours.empty())
+        return fail(ErrorCode::refused, "the repository has no backup of this cluster", "pgcm backup now");
+    return repository.wal_files(ours.back()).map([&](const ArchiveListing& listing) {
+        return Archive{repository, ours, listing};
+    });
+}
+
+Timeline Archive::newest_timeline() const {
+    auto timelines = listing_.timelines();
+    for (const auto& backup : backups_) timelines.insert(backup.timeline);
+    return *timelines.rbegin();
+}
+
+// A file that has expired, or is older than the repository, describes only WAL from before that timeline's backups.
+Result<std::string> Archive::history(Timeline timeline) const {
+    if (timeline <= Timeline{1} || !listing_.names.contains(history_name(timeline))) return "";
+    return repository_.history(backups_.back(), timeline).map_error([&](const Error& error) {
+        return Error{ErrorCode::refused,
+                     "could not read " + history_name(timeline) + " from the archive: " + error.what,
+                     "see `pgcm backup list` and `pgcm status`"};
+    });
+}
+
+Result<Lineage> Archive::lineage(Timeline timeline) const {
+    return history(timeline).map([&](const std::string& text) {
+        return Lineage{timeline, postgres::read_history(text)};
+    });
+}
+
+Result<std::vector<Timeline>> Archive::timelines(Timeline current, const Target& target) const {
+    if (target.timeline) return std::vector{*target.timeline};
+    if (!target.time && target.point.empty()) return std::vector{current};
+    return timelines_in_use(current, target.time, [this](Timeline timeline) { return history(timeline); });
+}
+
+Result<void> Archive::check_is_unambiguous(const Target& target, std::uint64_t segment_bytes) const {
+    Histories histories;
+    for (const auto timeline : listing_.timelines()) {
+        const auto text = history(timeline);
+        if (!text) return fail(text.error());
+        histories[timeline] = *text;
+    }
+
+    auto branches = rival_timelines(listing_, histories, target, segment_bytes);
+    if (branches.empty()) return {};
+    branches.insert(*target.timeline);
+    const auto describe_one = [&](Timeline timeline) { return describe_branch(listing_, histories, timeline); };
+    return fail(ErrorCode::refused, "the archive has several branches: " + output::joined(branches, describe_one),
+                "choose one with --timeline; `pgcm backup drill --keep` shows the data of each");
+}
+
+}  // namespace pgcm::backup
