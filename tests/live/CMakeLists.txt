@@ -37,10 +37,12 @@ set_tests_properties(live_slow_archive PROPERTIES TIMEOUT 1560)  # each case set
 
 set(liveness old_promises repair resume slot_copies stuck_server)
 pgcm_live_files(liveness ${liveness})
-pgcm_live_files(liveness mixed_releases NEEDS hosts)
-set_tests_properties(live_mixed_releases PROPERTIES RUN_SERIAL TRUE)  # it builds the latest release
+set(mixed_releases NEEDS hosts COMMAND ${PGCM_PYTHON} -B ${live}/mixed_releases_test.py)
+pgcm_live_test(mixed_releases GROUP liveness ${mixed_releases} MixedReleases Downgrade)
+pgcm_live_test(latest_release GROUP backup ${mixed_releases} LatestRelease)
+set_tests_properties(live_mixed_releases live_latest_release PROPERTIES RUN_SERIAL TRUE)  # each builds a release
 
-pgcm_live_files(rejoin own_files NEEDS root)
+pgcm_live_files(rejoin own_files rejoin_power NEEDS root)
 pgcm_live_test(removal GROUP rejoin NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
 
 pgcm_live_files(network link_outage networks new_addresses packet_loss slow_network without_promises NEEDS root)
@@ -84,6 +86,16 @@ pgcm_planned_test(backup_setup root backup SetUp AsynchronousArchiving Layouts S
 pgcm_planned_test(manual_backup hosts manual_backup)
 pgcm_planned_test(backup_upgrade root backup MajorUpgrade)
 
+set(group repository)
+pgcm_planned_test(retention root repository Retention DamagedPages NewestDamagedPages)
+pgcm_planned_test(site_options root repository SiteOptions)
+pgcm_planned_test(trials root repository Trials)
+pgcm_planned_test(damaged_archive root restore_result DamagedArchive)
+pgcm_planned_test(restore_targets root restore_result Targets Failovers)
+pgcm_planned_test(pgbackrest_debian12 "root;micromamba" restore_result Debian12)
+pgcm_planned_test(pgbackrest_debian13 "root;micromamba" restore_result Debian13)
+pgcm_planned_test(pgbackrest_unstable "root;micromamba" restore_result DebianUnstable)
+
 set(group restore)
 pgcm_planned_test(restore root backup Restore)
 pgcm_planned_test(restore_hosts hosts restore_hosts Failovers NewCluster)
@@ -126,8 +138,8 @@ pgcm_fleets_test(from_patroni_three from_patroni ThreeNodes NEEDS hosts)
 pgcm_fleets_test(from_patroni_site from_patroni Site NEEDS hosts)
 
 # init and join take the first free port, which may be that of another test's stopped server.
-foreach(name defaults etcd_failover bootstrap_schema state_directory own_files removal exhaustion ${production} ${wal}
-    ${archive} ${membership} ${liveness})
+foreach(name defaults etcd_failover bootstrap_schema state_directory own_files rejoin_power removal exhaustion
+    ${production} ${wal} ${archive} ${membership} ${liveness})
     set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
 endforeach()
 

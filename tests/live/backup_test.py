@@ -2,6 +2,7 @@
 """`pgcm backup` and `pgcm restore` with a real pgBackRest, on clusters made by `init` and `join`."""
 import json
 import os
+import shlex
 import shutil
 import signal
 import subprocess
@@ -55,6 +56,24 @@ class BackedUp(Restoring, DefaultCluster):
     def bring_back(self, node):
         self.cluster.start_agents(node)
         return self.cluster.healthy(120)
+
+    def settle(self):
+        """As after `pgcm recover`, a restored server without a standby has a warning."""
+        if self.size > 1:
+            return super().settle()
+        until("the worker ends", lambda: not (self.primary.state / "restore.json").exists(), 240)
+
+        def has_no_other_problem():
+            status = self.cluster.pgcm(self.primary, "status", "--json").json
+            problems = {alert["code"] for alert in status["alerts"] if alert["severity"] != "notice"}
+            return status["primary"] == "p1" and problems <= {"no_standby"}
+        until("it serves", has_no_other_problem)
+        return self.primary
+
+    def ask_drill(self, output, sql):
+        """By the command that `backup drill --keep` has printed."""
+        psql = shlex.split(json.loads(output.expect(0).out)["steps"][-1]["detail"])
+        return run(*self.primary.in_network(*psql, "-XAtqc", sql)).expect(0).out.splitlines()
 
     def assert_refused(self, code, message, *words):
         before = self.notes_on(self.primary), self.primary.timeline()
@@ -299,17 +318,6 @@ class Layouts(BackedUp):
     """One node, because nodes on one host would share a tablespace's location."""
     size = 1
     durability = "async"
-
-    def settle(self):
-        """As after `pgcm recover`, a restored server without a standby has a warning."""
-        until("the worker ends", lambda: not (self.primary.state / "restore.json").exists(), 240)
-
-        def has_no_other_problem():
-            status = self.cluster.pgcm(self.primary, "status", "--json").json
-            problems = {alert["code"] for alert in status["alerts"] if alert["severity"] != "notice"}
-            return status["primary"] == "p1" and problems <= {"no_standby"}
-        until("it serves", has_no_other_problem)
-        return self.primary
 
     def test_1_a_command_of_the_site_is_not_replaced_silently(self):
         alter_system(self.primary, archive_mode="on", archive_command="cp %p /dev/null")

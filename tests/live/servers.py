@@ -141,11 +141,31 @@ def _unpack_debian(fetched, root, bin_dir):
             _run("patchelf", *words, program)
 
 
-def _install_conda(version, cache, root):
+def _install_conda(packages, cache, root):
     own = str(Path(cache) / CONDA)  # otherwise it writes to the user's home where it installed
     _run("micromamba", "create", "--yes", "--quiet", "--prefix", root, "--override-channels", "--channel", CONDA,
-         f"postgresql={version}", "tzdata", env={**os.environ, "MAMBA_ROOT_PREFIX": own, "HOME": own},
+         *packages, env={**os.environ, "MAMBA_ROOT_PREFIX": own, "HOME": own},
          from_where="Debian has none, and this version is in no release of Debian")
+
+
+def conda_program(name, cache):
+    """The path of a program of conda-forge, which stays in the cache."""
+    root = Path(cache) / name
+    root.parent.mkdir(parents=True, exist_ok=True)
+    with open(root.parent / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (root / "bin" / name).exists():
+            _install_conda((name,), cache, root)
+    return root / "bin" / name
+
+
+def unpack_pgbackrest(release, cache, place):
+    """A folder below `place` that has only the pgbackrest of that release of Debian."""
+    names = (*_NEWER, "pgbackrest", "libssh2-1t64", "libxml2" if release == "trixie" else "libxml2-16")
+    root = Path(place) / release
+    (root / "programs").mkdir(parents=True)
+    _unpack_debian(debian_packages(release, names, cache, "pgbackrest"), root, root / "programs")
+    return root / "programs"
 
 
 def unpack(version, cache, place):
@@ -161,7 +181,7 @@ def unpack(version, cache, place):
     root = Path(place) / str(version)
     if source == CONDA:
         if not root.exists():
-            _install_conda(version, cache, root)
+            _install_conda((f"postgresql={version}", "tzdata"), cache, root)
         return root / "bin"
     bin_dir = root / f"usr/lib/postgresql/{version}/bin"
     if not root.exists():
