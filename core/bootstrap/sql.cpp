@@ -28,7 +28,7 @@ Conninfo superuser_conninfo(const HostServer& server, const std::string& databas
     const int version = std::atoi(server.version.c_str());
     if (version >= 13) options += " -c log_min_duration_sample=-1";
     if (version >= 14) options += " -c idle_session_timeout=0";
-    if (version >= 17) options += " -c transaction_timeout=0";
+    if (version >= 17) options += " -c transaction_timeout=0 -c event_triggers=off";
 
     auto conninfo = server.superuser;
     return conninfo.set("host", server.socket_dir)

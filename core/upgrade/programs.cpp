@@ -55,6 +55,8 @@ Result<void> pg_upgrade(const Copy& from, const Copy& to, const std::string& wor
                                        "--socketdir=" + work_dir, "--jobs=" + job_count()});
 
     auto invocation = server_program(to, "pg_upgrade", arguments);
+    // The sessions of both versions get these options, and the new one has only the old one's triggers.
+    invocation.environment.emplace_back("PGOPTIONS", without_event_triggers(from));
     invocation.argv = shell_command_in(work_dir, "exec " + output::joined(invocation.argv, shell_quoted, " "));
     invocation.timeout = no_deadline;
     const auto outcome = wait_for(invocation);
@@ -86,7 +88,7 @@ Result<void> prepare_work_dir(const std::string& work_dir) {
     return done.and_then([&] { return write_unsynced(work_dir + "/pg_hba.conf", "local all all trust\n"); });
 }
 
-// A background worker of an extension could change a table, which no standby would learn of.
+// A background worker or an event trigger could change a table, which no standby would learn of.
 std::vector<std::string> private_server_options(const Copy& copy, const std::string& work_dir) {
     std::vector<std::string> options{"--external_pid_file=",
                                      "--ssl=off",
@@ -96,7 +98,12 @@ std::vector<std::string> private_server_options(const Copy& copy, const std::str
                                      "--default_transaction_read_only=off",
                                      "--hba_file=" + work_dir + "/pg_hba.conf"};
     if (!copy.paths.config_file.empty()) options.push_back("--config_file=" + copy.paths.config_file);
+    if (has_login_triggers(copy.version)) options.emplace_back("--event_triggers=off");
     return options;
+}
+
+std::string without_event_triggers(const Copy& copy) {
+    return has_login_triggers(copy.version) ? " -c event_triggers=off" : "";
 }
 
 std::vector<std::string> small_server_options() {

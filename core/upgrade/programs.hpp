@@ -5,6 +5,10 @@
 
 namespace pgcm::upgrade {
 
+constexpr bool has_login_triggers(int version) {
+    return version >= 17;
+}
+
 // A program of that copy's version, without libpq's variables.
 Invocation server_program(const Copy& copy, const std::string& name, const std::vector<std::string>& arguments);
 std::string job_count();
@@ -12,6 +16,8 @@ std::string job_count();
 // Creates an empty directory for the socket of a server that only pg_upgrade or a check uses, and its pg_hba.conf.
 Result<void> prepare_work_dir(const std::string& work_dir);
 std::vector<std::string> private_server_options(const Copy& copy, const std::string& work_dir);
+// For PGOPTIONS, which overrides the settings of a database or a role. Empty if that version has no login triggers.
+std::string without_event_triggers(const Copy& copy);
 // Beside the running server, which has the memory.
 std::vector<std::string> small_server_options();
 

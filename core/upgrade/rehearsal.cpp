@@ -35,7 +35,6 @@ Result<ValuesByName> values_by_name(const HostServer& server, std::string_view s
 std::string conninfo_of(const HostServer& server, const std::string& superuser, const std::string& database) {
     postgres::Conninfo conninfo;
     conninfo.set("host", server.socket_dir).set("port", server.port).set("user", superuser).set("dbname", database);
-    conninfo.set("options", "-c default_transaction_read_only=off");  // as pg_upgrade does
     return "--dbname=" + conninfo.str();
 }
 
@@ -173,6 +172,9 @@ class Rehearser {
     Result<void> run_tool(const std::string& name, const std::vector<std::string>& arguments) const {
         auto invocation = server_program(copy_, name, arguments);
         invocation.argv.insert(invocation.argv.end(), {"--no-password", "--no-tablespaces"});
+        // As in the sessions of pg_upgrade.
+        invocation.environment.emplace_back(
+            "PGOPTIONS", "-c default_transaction_read_only=off" + without_event_triggers(given_.old_copy));
         const auto outcome = wait_for(invocation);
         if (!outcome) return fail(outcome.error());
         return outcome->ok() ? Result<void>{} : fail(errors_in_log(outcome->errors));

@@ -25,8 +25,8 @@ Invocation vacuumdb(const Copy& copy, const bootstrap::HostServer& server, const
                                       "--host=" + server.socket_dir, "--port=" + server.port});
     std::erase_if(invocation.environment, [](const auto& variable) { return variable.first == "PGOPTIONS"; });
     invocation.environment.emplace_back(
-        "PGOPTIONS",
-        "-c synchronous_commit=local -c statement_timeout=0 -c default_transaction_read_only=off " + options);
+        "PGOPTIONS", "-c synchronous_commit=local -c statement_timeout=0 -c default_transaction_read_only=off " +
+                         options + without_event_triggers(copy));
     return invocation;
 }
 

@@ -33,6 +33,7 @@ Invocation trial_invocation(const Copy& copy, const bootstrap::HostServer& serve
          "--external_pid_file=", "--archive_mode=off", "--fsync=off", "--logging_collector=off",
          "--log_destination=stderr", "--log_line_prefix=", "--log_min_messages=warning", "--lc_messages=C"});
     if (!copy.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + copy.paths.config_file);
+    if (has_login_triggers(copy.version)) invocation.argv.emplace_back("--event_triggers=off");
     std::ranges::copy(small_server_options(), std::back_inserter(invocation.argv));
     invocation.timeout = no_deadline;
     return invocation;
