@@ -205,10 +205,13 @@ class Coordinator {
         // pg_upgrade starts the old copy, and so writes checkpoints that no standby has.
         const auto control = server::read_control_data(old_copy.paths.bin_dir, old_copy.paths.data_dir);
         if (!control) return fail(control.error());
+        const bool needs_seed = can_be_seeded(new_copy.version) && config().nodes.size() > 1;
+        auto stamps = needs_seed ? stamp_relations(old_copy) : CopyStamps{};
+        if (!stamps) return fail(stamps.error());
 
         auto done =
             run_pg_upgrade(old_copy, new_copy, record_.superuser, work_dir_of(config()), record_.method_of(local_));
-        // Its servers accept no clients.
+        // Stop the servers that a failed pg_upgrade left running, because they accept no clients.
         if (!done) (void)host_.stop(old_copy, server::StopMode::clean);
         if (!done) (void)host_.stop(new_copy, server::StopMode::immediate);
         if (!done) return done;
@@ -216,9 +219,11 @@ class Coordinator {
         // This undoes allow_binary_upgrade().
         if (const auto carried = carry_over_configuration(old_copy, new_copy, record_.settings); !carried)
             return fail(carried.error());
-        if (can_be_seeded(new_copy.version) && config().nodes.size() > 1)
-            done = write_seed(old_copy, new_copy, *control);
-        return done.and_then([&] { return sync_data_directory(new_copy); });
+        if (needs_seed) {
+            const ReuseProof proof{std::move(*stamps), new_copy, relations_logged_since_transfer(new_copy)};
+            if (auto written = write_seed(old_copy, new_copy, *control, proof); !written) return written;
+        }
+        return sync_data_directory(new_copy);
     }
 
     // Returns false after the timeout.

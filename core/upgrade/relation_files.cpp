@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "os/files.hpp"
+#include "postgres/conninfo.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -30,17 +31,45 @@ bool holds_user_data(const std::string& number) {
     return std::stoull(number) >= first_user_object || number == "2613" || number == "2683";
 }
 
+bool is_file_number(std::string_view text) {
+    constexpr std::size_t most_digits = 10;
+    return !text.empty() && text.size() <= most_digits && text.find_first_not_of("0123456789") == text.npos;
+}
+
+// A number, perhaps a fork, and perhaps a segment: "16400_vm.1", but not "16400.bak".
+bool is_relation_file(std::string_view name) {
+    const auto dot = name.find('.');
+    if (dot != name.npos && !is_file_number(name.substr(dot + 1))) return false;
+    const auto stem = name.substr(0, dot), number = stem.substr(0, stem.find('_')), fork = stem.substr(number.size());
+    return is_file_number(number) && (fork.empty() || fork == "_fsm" || fork == "_vm" || fork == "_init");
+}
+
 }  // namespace
 
-std::map<std::string, Paths> relation_files_in(const std::string& directory) {
-    constexpr std::size_t most_digits = 10;
+bool is_database_directory(const std::string& path) {
+    const auto parts = postgres::split(path, '/');
+    const bool is_in_base = parts.size() == 2 && parts[0] == "base";
+    const bool is_in_tablespace = parts.size() == 4 && parts[0] == "pg_tblspc";
+    return (is_in_base || is_in_tablespace) && is_file_number(parts.back());
+}
+
+Result<std::map<std::string, Paths>> relation_files_in(const std::string& directory) {
+    const auto names = names_in(directory);
+    if (!names) return fail(names.error());
     std::map<std::string, Paths> relations;
-    for (const auto& name : names_in(directory).value_or(Paths{})) {
-        const auto number = name.substr(0, name.find_first_of("._"));
-        const bool is_number = !number.empty() && number.find_first_not_of("0123456789") == std::string::npos;
-        if (is_number && number.size() <= most_digits) relations[number].push_back(name);
-    }
+    for (const auto& name : *names)
+        if (is_relation_file(name)) relations[name.substr(0, name.find_first_of("._"))].push_back(name);
     return relations;
+}
+
+bool have_same_bytes(const std::string& one, const std::string& other, std::uint64_t bytes) {
+    constexpr std::uint64_t part_bytes = 128 * page_bytes;
+    for (std::uint64_t offset = 0; offset < bytes; offset += part_bytes) {
+        const auto wanted = std::min(part_bytes, bytes - offset);
+        const auto part = read_part(one, offset, wanted);
+        if (part.size() != wanted || part != read_part(other, offset, wanted)) return false;
+    }
+    return true;
 }
 
 std::uint64_t logged_size(const std::string& relation) {
@@ -64,11 +93,7 @@ std::uint64_t logged_size(const std::string& relation) {
 
 // A sequence keeps its number and its size too, but is written anew, with another LSN.
 bool was_transferred(const std::string& old_relation, const std::string& new_relation) {
-    const auto before = facts_of(old_relation);
-    const auto after = facts_of(new_relation);
-    return holds_user_data(base_name(new_relation)) && before && after && before->size > 0 &&
-           before->size == after->size &&
-           read_part(old_relation, 0, page_bytes) == read_part(new_relation, 0, page_bytes);
+    return holds_user_data(base_name(new_relation)) && have_same_bytes(old_relation, new_relation, page_bytes);
 }
 
 }  // namespace pgcm::upgrade

@@ -7,10 +7,12 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "model/assert.hpp"
 #include "os/files.hpp"
 #include "postgres/conninfo.hpp"
 #include "server/data_directory/used_places.hpp"
 #include "upgrade/layout.hpp"
+#include "upgrade/programs.hpp"
 #include "upgrade/relation_files.hpp"
 
 namespace pgcm::upgrade {
@@ -43,19 +45,23 @@ std::string old_place(const Copy& from, const std::string& path) {
 
 class SeedWriter {
   public:
-    SeedWriter(const Copy& from, const Copy& to)
-        : from_(from), to_(to), contents_(in_new_copy(seed_contents), std::ios::binary) {}
+    SeedWriter(const Copy& from, const Copy& to, const ReuseProof& proof)
+        : from_(from), to_(to), proof_(proof), contents_(in_new_copy(seed_contents), std::ios::binary) {}
 
     Result<void> write(const server::ControlData& stopped) {
-        auto done = add_file("PG_VERSION");
-        for (const auto& name : names_in(to_.paths.data_dir).value_or(Paths{}))
-            if (done && server::is_postgres_directory(name)) done = add_directory(name);
-        if (!done) return done;
+        const auto names = names_in(to_.paths.data_dir);
+        if (!names) return fail(names.error());
+        if (auto added = add_file("PG_VERSION"); !added) return added;
+        for (const auto& name : *names) {
+            if (!server::is_postgres_directory(name)) continue;
+            if (auto added = add_directory(name); !added) return added;
+        }
         contents_.close();
         if (!contents_) return fail("could not write " + in_new_copy(seed_contents));
 
         const nlohmann::json manifest{{"checkpoint", stopped.checkpoint.value_or(Lsn{}).value},
                                       {"checksums", stopped.checksums},
+                                      {"proven", true},
                                       {"directories", seed_.directories},
                                       {"files", seed_.files},
                                       {"relations", seed_.relations}};
@@ -72,11 +78,11 @@ class SeedWriter {
         // Logical slots stay on the primary.
         if (path == "pg_replslot") return {};
 
-        const bool has_relations = path.starts_with("base/") || path.starts_with("pg_tblspc/");
-        const auto left_out = has_relations ? add_relations(path) : std::set<std::string>{};
+        const auto left_out = add_relations(path);
+        if (!left_out) return fail(left_out.error());
         for (const auto& name : *names) {
             const bool is_of_other_server = is_tablespace(path) && !server::is_tablespace_of_version(name, to_.version);
-            if (left_out.contains(name) || is_of_other_server || name == "lost+found") continue;
+            if (left_out->contains(name) || is_of_other_server || name == "lost+found") continue;
 
             const auto entry = fmt::format("{}/{}", path, name);
             const bool is_directory = facts_of(in_new_copy(entry)).value_or(FileFacts{}).kind == FileKind::directory;
@@ -86,16 +92,20 @@ class SeedWriter {
     }
 
     // Returns the files that the seed leaves out.
-    std::set<std::string> add_relations(const std::string& directory) {
-        const auto old_directory = old_place(from_, directory);
+    Result<std::set<std::string>> add_relations(const std::string& directory) {
         std::set<std::string> left_out;
-        for (const auto& [number, files] : relation_files_in(in_new_copy(directory))) {
+        if (!is_database_directory(directory)) return left_out;
+        const auto relations = relation_files_in(in_new_copy(directory));
+        if (!relations) return fail(relations.error());
+
+        const auto old_directory = old_place(from_, directory);
+        for (const auto& [number, files] : *relations) {
             const auto relation = fmt::format("{}/{}", directory, number);
             // Of an unlogged relation, a standby has only the init fork.
             const auto init_fork = number + "_init";
             const bool is_unlogged = std::ranges::count(files, init_fork) > 0;
             const auto old_relation = fmt::format("{}/{}", old_directory, number);
-            if (!is_unlogged && !was_transferred(old_relation, in_new_copy(relation))) continue;
+            if (!is_unlogged && !proof_.is_unchanged(old_relation, in_new_copy(relation), files)) continue;
 
             if (!is_unlogged) seed_.relations[relation] = logged_size(in_new_copy(relation));
             left_out.insert(files.begin(), files.end());
@@ -105,9 +115,11 @@ class SeedWriter {
     }
 
     Result<void> add_file(const std::string& path) {
+        PGCM_ASSERT(!seed_.relations.contains(path));
         constexpr std::size_t largest_file = (std::size_t{1} << 30U) + 1;  // a segment of a relation or of WAL
         const auto content = read_whole(in_new_copy(path), largest_file, Pipe::passed_over);
         if (!content) return fail(system_error("could not read", in_new_copy(path), content.error().value()));
+        if (content->size() >= largest_file) return fail(in_new_copy(path) + " is larger than 1 GB");
 
         const auto stored = content->find_last_not_of('\0') + 1;  // npos + 1 is 0
         contents_.write(content->data(), static_cast<std::streamsize>(stored));
@@ -117,6 +129,7 @@ class SeedWriter {
 
     const Copy& from_;
     const Copy& to_;
+    const ReuseProof& proof_;
     std::ofstream contents_;
     Seed seed_;
 };
@@ -191,9 +204,13 @@ Result<void> compare_relations(const Seed& seed, const Copy& from) {
 }
 
 Result<void> transfer_relations(const Seed& seed, const Copy& from, const Copy& to, FileTransfer method) {
-    for (const auto& directory : seed.directories) {
+    std::set<std::string> directories;
+    for (const auto& [relation, size] : seed.relations) directories.insert(parent_of(relation));
+    for (const auto& directory : directories) {
         const auto old_directory = old_place(from, directory);
-        for (const auto& [number, files] : relation_files_in(old_directory)) {
+        const auto relations = relation_files_in(old_directory);
+        if (!relations) return fail(relations.error());
+        for (const auto& [number, files] : *relations) {
             if (!seed.relations.contains(fmt::format("{}/{}", directory, number))) continue;
             for (const auto& name : files) {
                 auto done = transfer_file(fmt::format("{}/{}", old_directory, name),
@@ -216,9 +233,9 @@ Result<void> create_file(const std::string& path, const std::string& content, st
 
 }  // namespace
 
-Result<void> write_seed(const Copy& from, const Copy& to, const server::ControlData& stopped) {
+Result<void> write_seed(const Copy& from, const Copy& to, const server::ControlData& stopped, const ReuseProof& proof) {
     return make_directory(fmt::format("{}/{}", to.paths.data_dir, seed_directory)).and_then([&] {
-        return SeedWriter{from, to}.write(stopped);
+        return SeedWriter{from, to, proof}.write(stopped);
     });
 }
 
@@ -239,10 +256,13 @@ Result<Seed> read_seed(const ReadRemote& read) try {
     Seed seed;
     manifest.at("checkpoint").get_to(seed.checkpoint.value);
     manifest.at("checksums").get_to(seed.has_checksums);
+    seed.is_proven = manifest.value("proven", false);
     manifest.at("directories").get_to(seed.directories);
     manifest.at("files").get_to(seed.files);
     manifest.at("relations").get_to(seed.relations);
+    const auto path_of = [](const auto& relation) { return relation.first; };
     if (std::ranges::all_of(seed.directories, is_server_path) &&
+        std::ranges::all_of(seed.relations, is_server_path, path_of) &&
         std::ranges::all_of(seed.files, is_server_path, &Seed::File::path))
         return seed;
     return fail("the seed names a file that is not the server's");
@@ -261,6 +281,8 @@ Result<void> check_fits_seed(const Seed& seed, const server::ControlData& stoppe
 
 Result<std::string> fill_from_seed(const Seed& seed, const ReadRemote& read, const Copy& from, const Copy& to,
                                    FileTransfer method) {
+    if (!seed.is_proven && has_login_triggers(from.version))
+        return fail("the primary's release of pgcm lets login triggers write during pg_upgrade");
     auto done = compare_relations(seed, from).and_then([&] { return create_directories(seed, from, to); });
     if (!done) return fail(done.error());
 

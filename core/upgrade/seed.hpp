@@ -1,10 +1,11 @@
 #pragma once
 // The seed is what pg_upgrade has created on the primary: the new data directory without the tables and indexes that
-// it took over. A standby makes its new copy from the seed and from its own files (PROTOCOL.md, "Major upgrades").
+// it took over unchanged. A standby makes its new copy from the seed and from its own files (PROTOCOL.md, "Major
+// upgrades").
 #include <functional>
 
 #include "server/data_directory/control_data.hpp"
-#include "upgrade/record.hpp"
+#include "upgrade/reuse_proof.hpp"
 
 namespace pgcm::upgrade {
 
@@ -17,7 +18,7 @@ constexpr bool can_be_seeded(int new_version) {
 }
 
 // After pg_upgrade, and before the new copy starts. `stopped` is of the old copy before pg_upgrade. Nothing is synced.
-Result<void> write_seed(const Copy& from, const Copy& to, const server::ControlData& stopped);
+Result<void> write_seed(const Copy& from, const Copy& to, const server::ControlData& stopped, const ReuseProof& proof);
 Result<void> remove_seed(const Copy& copy);
 
 // Returns up to `bytes` of a file, whose path is relative to the primary's data directory.
@@ -33,6 +34,7 @@ struct Seed {
 
     Lsn checkpoint;
     bool has_checksums = false;
+    bool is_proven = false;                          // by a ReuseProof, which pgcm 0.2.0 lacks
     std::vector<std::string> directories;            // each after its parent
     std::vector<File> files;                         // in the order of their contents
     std::map<std::string, std::uint64_t> relations;  // that the standby has itself, each with its logged_size()

@@ -19,6 +19,8 @@ struct Seeded : testing::Test {
     Copy primary_old = copy(15, "a15"), primary_new = copy(17, "a17");
     Copy standby_old = copy(15, "b15"), standby_new = copy(17, "b17");
     server::ControlData stopped;
+    std::function<void()> during_pg_upgrade = [] {};
+    LoggedRelations logged = std::set<std::string>{};
     ReadRemote read = [this](const std::string& path, std::uint64_t offset, std::size_t bytes) -> Result<std::string> {
         return root.read("a17/" + path).substr(offset, bytes);
     };
@@ -43,10 +45,19 @@ struct Seeded : testing::Test {
         add_table("base/5/16400", "base/5/16400");
     }
 
+    Result<void> write() const {
+        auto stamps = stamp_relations(primary_old).value();
+        root.write("a17/postmaster.opts", "");
+        during_pg_upgrade();
+        return write_seed(primary_old, primary_new, stopped, {std::move(stamps), primary_new, logged});
+    }
+
+    bool is_reused() const { return write() && read_seed(read).value().relations.contains("base/5/16400"); }
+
     Result<std::string> fill(FileTransfer method = FileTransfer::link) const {
-        return write_seed(primary_old, primary_new, stopped)
-            .and_then([this] { return read_seed(read); })
-            .and_then([&](const Seed& seed) { return fill_from_seed(seed, read, standby_old, standby_new, method); });
+        return write().and_then([this] { return read_seed(read); }).and_then([&](const Seed& seed) {
+            return fill_from_seed(seed, read, standby_old, standby_new, method);
+        });
     }
     bool has(const std::string& path) const { return std::filesystem::exists(root / ("b17/" + path)); }
 };
@@ -61,7 +72,7 @@ TEST_F(Seeded, has_the_servers_files_and_leaves_the_control_file_to_the_caller) 
 }
 
 TEST_F(Seeded, fits_only_a_standby_that_stopped_at_the_same_checkpoint_with_the_same_checksums) {
-    ASSERT_TRUE(write_seed(primary_old, primary_new, stopped));
+    ASSERT_TRUE(write());
     const auto seed = read_seed(read).value();
     EXPECT_TRUE(check_fits_seed(seed, stopped));
 
@@ -82,6 +93,64 @@ TEST_F(Seeded, takes_all_forks_of_a_table_from_the_standby) {
     EXPECT_EQ(root.read("b17/base/5/16400_vm"), "visibility");
     EXPECT_FALSE(has("base/5/16400_fsm"));
     EXPECT_EQ(root.read("b17/pg_tblspc/9/PG_17_2/5/16500"), page('1', 'b'));
+}
+
+TEST_F(Seeded, takes_no_directory_or_stray_file_for_a_relation) {
+    add_table("pg_tblspc/9/PG_15_1/16390/16500", "pg_tblspc/9/PG_17_2/16390/16500");
+    root.write("a15/base/5/16400.bak", page('1'));
+    root.write("b15/base/5/16400.bak", page('1'));
+    ASSERT_TRUE(fill());
+    EXPECT_EQ(root.read("b17/pg_tblspc/9/PG_17_2/16390/16500"), page('1', 'b'));
+    EXPECT_EQ(root.read("b17/base/5/16400"), page('1', 'b'));
+    EXPECT_FALSE(has("base/5/16400.bak"));
+}
+
+TEST_F(Seeded, reuses_no_relation_of_which_either_version_has_written_a_fork_or_segment) {
+    for (const std::string file : {"/base/5/16400", "/base/5/16400.1", "/base/5/16400_vm"})
+        for (const auto& writers : {Paths{"a15", "a17"}, Paths{"a17"}, Paths{}}) {
+            for (const auto* copy : {"a15", "a17"}) root.write(copy + file, page('1') + page('1'));
+            during_pg_upgrade = [&] {
+                for (const auto& copy : writers) root.write(copy + file, page('1') + page('2'));
+            };
+            EXPECT_EQ(is_reused(), writers.empty()) << file << writers.size();
+        }
+}
+
+TEST_F(Seeded, reuses_no_relation_that_has_gained_or_lost_a_file) {
+    during_pg_upgrade = [this] { add_table("base/5/16400_vm", "base/5/16400_vm"); };
+    EXPECT_FALSE(is_reused());
+    during_pg_upgrade = [this] { root.write("a17/base/5/16400_vm", ""); };
+    EXPECT_FALSE(is_reused());
+}
+
+TEST_F(Seeded, finds_a_write_before_the_last_start_by_the_wal_or_else_by_comparing) {
+    add_table("base/5/16400.1", "base/5/16400.1");
+    logged = std::nullopt;
+    EXPECT_TRUE(is_reused());
+    root.write("a17/base/5/16400.1", page('2'));
+    EXPECT_FALSE(is_reused());
+    logged = std::set<std::string>{"5/16400"};
+    EXPECT_FALSE(is_reused());
+}
+
+TEST_F(Seeded, needs_a_proof_from_a_version_with_login_triggers) {
+    ASSERT_TRUE(write());
+    auto seed = read_seed(read).value();
+    EXPECT_TRUE(std::exchange(seed.is_proven, false));
+    EXPECT_FALSE(fill_from_seed(seed, read, copy(17, "b15"), standby_new, FileTransfer::link));
+    EXPECT_TRUE(fill_from_seed(seed, read, standby_old, standby_new, FileTransfer::link));
+}
+
+TEST(WalDump, counts_only_if_it_is_whole) {
+    const std::string reset = "rmgr: XLOG tx: 0, lsn: 0/03000028, prev 0/00000000, desc: CHECKPOINT_SHUTDOWN\n";
+    const std::string change =
+        "rmgr: Heap2 tx: 0, lsn: 0/030000A0, prev 0/03000028, desc: VISIBLE, "
+        "blkref #0: rel 1663/5/16400 fork vm blk 0, blkref #1: rel 9/7/16500 blk 3\n";
+    const std::string last = "rmgr: XLOG tx: 0, lsn: 0/03000100, prev 0/030000A0, desc: CHECKPOINT_SHUTDOWN\n";
+    const Lsn checkpoint{0x3000100};
+    EXPECT_EQ(relations_in_wal_dump(reset + change + last, checkpoint), (std::set<std::string>{"5/16400", "7/16500"}));
+    for (const auto& part : {change + last, reset + last, reset + change, std::string{}})
+        EXPECT_FALSE(relations_in_wal_dump(part, checkpoint)) << part;
 }
 
 TEST_F(Seeded, shares_no_file_if_it_copies) {
@@ -121,7 +190,7 @@ TEST_F(Seeded, allows_only_for_unlogged_pages_at_the_end) {
 }
 
 TEST_F(Seeded, is_rejected_if_it_names_other_files_or_is_cut_short) {
-    ASSERT_TRUE(write_seed(primary_old, primary_new, stopped));
+    ASSERT_TRUE(write());
     const auto directory = "a17/" + std::string{seed_directory};
     const auto seed = read_seed(read).value();
     root.write(directory + "/contents", "17");
