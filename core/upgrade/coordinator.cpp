@@ -103,7 +103,8 @@ class Coordinator {
             case Task::start_new_copy: done = primary_.start_new_copy(); break;
             case Task::make_primary: done = primary_.make_primary(target()); break;
             case Task::serve: return serve();
-            case Task::await_standbys: return wait_for_standbys();
+            case Task::await_standbys:
+                return wait_for_standbys().map([this](const auto& text) { return with_clones(text); });
             case Task::resume_poolers: resume_poolers(); break;
             case Task::keep_serving: done = primary_.keep_serving(); break;
             case Task::write_first_lease: done = primary_.write_first_lease(); break;
@@ -226,10 +227,23 @@ class Coordinator {
         return sync_data_directory(new_copy);
     }
 
+    void note_clones(const View& view) {
+        for (const auto& node : config().nodes)
+            for (const auto& session : {unseeded_session(node.name), clone_session(node.name)})
+                if (has_session(*view.local_node(), session)) cloned_.insert(node.name.str());
+    }
+
+    std::string with_clones(const std::string& detail) const {
+        if (cloned_.empty() || !goes_forward()) return detail;
+        return fmt::format("{}{}{} had to be cloned; `pgcm history` there gives the reason", detail,
+                           detail.empty() ? "" : "; ", fmt::join(cloned_, ", "));
+    }
+
     // Returns false after the timeout.
     Result<bool> serve_until(milliseconds timeout, const std::function<bool(const View&)>& condition) {
         Result<void> serving;
         const bool holds = cluster_.wait_until(timeout, [&](const View& view) {
+            note_clones(view);
             if (is_holding()) serving = primary_.keep_serving();
             if (serving && machine_.is_interrupted_by(read_request(config().state_dir)))
                 serving = fail(ErrorCode::interrupted, "interrupted by the operator");
@@ -354,6 +368,7 @@ class Coordinator {
     operation::BlockingCluster cluster_;
     HeldPrimary primary_;
     std::optional<BackgroundPause> poolers_;
+    std::set<std::string> cloned_;
     Term seen_term_ = 0;
 };
 

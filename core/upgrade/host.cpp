@@ -98,6 +98,11 @@ std::string held_session(const NodeName& node) {
     return "pgcm-holds" + of_agent.substr(of_agent.find('/'));
 }
 
+std::string unseeded_session(const NodeName& node) {
+    const auto of_agent = agent_session(node);
+    return "pgcm-fetch" + of_agent.substr(of_agent.find('/'));
+}
+
 const Copy& UpgradeHost::current() const {
     return config_.server.data_dir == record_.new_copy.paths.data_dir ? record_.new_copy : record_.old_copy;
 }

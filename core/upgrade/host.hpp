@@ -9,6 +9,8 @@ namespace pgcm::upgrade {
 
 // The application_name by which a node shows on the coordinator's server that its agent is held.
 std::string held_session(const NodeName& node);
+// Likewise, that it could not reuse its own files.
+std::string unseeded_session(const NodeName& node);
 
 class UpgradeHost {
   public:

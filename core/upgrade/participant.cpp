@@ -1,6 +1,8 @@
 // Carries out the tasks of the ParticipantMachine on a standby's host.
 #include "failover/sync_names.hpp"
 #include "operation/store.hpp"
+#include "os/files.hpp"
+#include "upgrade/layout.hpp"
 #include "upgrade/participant_machine.hpp"
 #include "upgrade/seed.hpp"
 #include "upgrade/standby_copy.hpp"
@@ -127,6 +129,7 @@ class Participant {
             if (!*created) return {};
         }
 
+        if (!exists(control_file_of(record_.new_copy)).value_or(false)) report_clone();
         const auto& local = *cluster_.view().find(local_);
         const bool streams = local.server_version == coordinator().server_version && local.wal_receiver &&
                              local.wal_receiver->status == "streaming";
@@ -134,6 +137,12 @@ class Participant {
             if (auto attached = attach_standby_copy(host_); !attached) return attached;
         record_.is_cloned = true;
         return host_.save();
+    }
+
+    // The session outlasts pg_basebackup's, which the coordinator may miss.
+    void report_clone() {
+        unseeded_.emplace(with_short_timeout(host_.config()), unseeded_session(local_));
+        (void)unseeded_->query(record_.coordinator, "SELECT 1");
     }
 
     std::optional<WallTime> stop_time() {
@@ -148,6 +157,7 @@ class Participant {
     UpgradeRecord& record_;
     NodeName local_;
     operation::BlockingCluster cluster_;
+    std::optional<operation::BlockingCluster> unseeded_;
     std::optional<BootTime> other_clone_seen_at_;
     std::optional<Lsn> flushed_until_;
     bool has_probed_ = false;
