@@ -8,9 +8,11 @@
 #include <filesystem>
 
 #include "bootstrap/programs.hpp"
+#include "os/file_access.hpp"
 #include "os/files.hpp"
 #include "os/process.hpp"
 #include "server/data_directory/used_places.hpp"
+#include "upgrade/access.hpp"
 #include "upgrade/layout.hpp"
 
 namespace pgcm::upgrade {
@@ -49,7 +51,7 @@ class CarryOver {
     Result<void> copy_directory(const std::string& source, const std::string& target, bool is_data) const {
         const auto names = names_in(source);
         if (!names) return fail(names.error());
-        auto done = make_directories(target, facts_of(source).value_or(FileFacts{}).ownership.mode | 0700U);
+        auto done = create_directory_like(target, source);
         for (const auto& name : *names)
             if (done && !(is_data && is_generated(name)))
                 done = copy_entry(fmt::format("{}/{}", source, name), fmt::format("{}/{}", target, name), is_data);
@@ -75,7 +77,9 @@ class CarryOver {
         // The server accepts a key that its group may read only from root, and the copy belongs to the server's user.
         const bool changes_owner = owner_name(source) != user_name();
         const bool is_public = (facts->ownership.mode & 0004U) != 0;
-        return copy_file(source, target, changes_owner && !is_public ? 0600U : facts->ownership.mode);
+        auto access = facts->ownership;
+        if (changes_owner && !is_public) access.mode = 0600;
+        return copy_file(source, target, access.mode).and_then([&] { return set_access(target, access); });
     }
 
     bool leads_outside(const std::string& path) const {
@@ -171,7 +175,7 @@ std::string with_new_paths(const std::string& text, const Copy& from, const Copy
 }
 
 Result<void> copy_site_files(const std::string& source, const std::string& target) {
-    auto done = make_directories(target, 0700U);
+    auto done = create_directory_like(target, source);
     for (const auto& name : names_in(source).value_or(Paths{})) {
         const auto from = fmt::format("{}/{}", source, name), to = fmt::format("{}/{}", target, name);
         const auto facts = facts_of(from, Links::themselves);

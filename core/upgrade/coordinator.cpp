@@ -129,7 +129,7 @@ class Coordinator {
     Detail create_new_copy() {
         const Survey survey{record_.initdb_options, record_.superuser, {}, {}};
         return host_.remove(record_.new_copy)
-            .and_then([&] { return run_initdb(record_.new_copy, survey); })
+            .and_then([&] { return run_initdb(record_.old_copy, record_.new_copy, survey); })
             .and_then([&] { return carry_over_configuration(record_.old_copy, record_.new_copy, record_.settings); })
             .map([this](const std::vector<std::string>& dropped) {
                 return record_.new_copy.paths.data_dir +

@@ -14,6 +14,7 @@
 #include "os/clock.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/used_places.hpp"
+#include "upgrade/access.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
 
@@ -182,6 +183,7 @@ Result<void> UpgradeHost::empty_old_copy() const {
 Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_standby) {
     if (config_.find(source) == nullptr)
         return fail(source.str() + " has the old version's data, and is no longer a node");
+    const auto access = access_of(record_.old_copy);
     auto done = select(record_.old_copy);
     if (done) done = stop(record_.old_copy, server::StopMode::immediate);
     if (done) done = forget_rejoin();
@@ -202,6 +204,10 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
     if (const auto cloned = block_on(clone_from(config_, source, is_standby)); !cloned) return fail(cloned.error());
     done = copy_site_files(site_files, data_dir).and_then([&] { return remove_tree(site_files); });
     if (!done) return done;
+
+    // An interrupted clone may have left no directory to take the modes from.
+    if (access)
+        if (auto applied = apply_access(*access, record_.old_copy, AccessSync::each_file); !applied) return applied;
 
     record_.is_old_copy_spent = false;
     return save();

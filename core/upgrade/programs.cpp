@@ -12,6 +12,7 @@
 #include "output/units.hpp"
 #include "postgres/libpq_variables.hpp"
 #include "server/data_directory/own_files.hpp"
+#include "upgrade/access.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -131,14 +132,23 @@ Result<void> check_binary_upgrade(const Copy& copy) {
                     binary_upgrade_obstacle));
 }
 
-Result<void> run_initdb(const Copy& copy, const Survey& survey) {
+Result<void> run_initdb(const Copy& old_copy, const Copy& copy, const Survey& survey) {
+    const auto access = access_of(old_copy);
+    if (!access) return fail(access.error());
+
     auto arguments = survey.initdb_options;
     arguments.insert(arguments.end(), {"--pgdata=" + copy.paths.data_dir, "--username=" + survey.superuser,
                                        "--auth=reject", "--no-sync"});
-    if (!copy.wal_dir.empty()) arguments.push_back("--waldir=" + copy.wal_dir);
-    if (auto made = make_directories(copy.paths.data_dir); !made) return made;
+    if (access->allows_group()) arguments.emplace_back("--allow-group-access");
+    if (auto made = create_directory_like(copy.paths.data_dir, old_copy.paths.data_dir); !made) return made;
+    if (!copy.wal_dir.empty()) {
+        arguments.push_back("--waldir=" + copy.wal_dir);
+        if (auto made = create_directory_like(copy.wal_dir, old_copy.paths.data_dir + "/pg_wal"); !made) return made;
+    }
     server::remove_empty_lost_and_found(copy.paths.data_dir);
-    return bootstrap::run_program(server_program(copy, "initdb", arguments));
+    return bootstrap::run_program(server_program(copy, "initdb", arguments)).and_then([&] {
+        return apply_access(*access, copy, AccessSync::by_caller);
+    });
 }
 
 Result<void> sync_data_directory(const Copy& copy) {
@@ -152,7 +162,14 @@ Result<void> run_pg_upgrade(const Copy& from, const Copy& to, const std::string&
     std::vector<std::string> arguments{"--username=" + superuser};
     if (method != FileTransfer::copy) arguments.push_back(fmt::format("--{}", name_of(method)));
     if (to.version >= 15) arguments.emplace_back("--no-sync");
-    return pg_upgrade(from, to, work_dir, arguments, {});
+    const auto access = access_of(from);
+    if (!access) return fail(access.error());
+
+    auto done = pg_upgrade(from, to, work_dir, arguments, {});
+    if (done) return apply_access(*access, to, AccessSync::by_caller);
+    // The old copy uses the same locations for its tablespaces.
+    (void)apply_access(*access, to, AccessSync::by_caller);
+    return done;
 }
 
 Result<void> check_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,

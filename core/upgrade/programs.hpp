@@ -28,8 +28,8 @@ Result<void> allow_binary_upgrade(const Copy& copy);
 // Error: refused, if it is in the way of the old copy, whose files an upgrade does not change.
 Result<void> check_binary_upgrade(const Copy& copy);
 
-// The data directory must be empty or absent.
-Result<void> run_initdb(const Copy& copy, const Survey& survey);
+// The data directory must be empty or absent. It gets the modes and groups of `old_copy`. Nothing in it is synced.
+Result<void> run_initdb(const Copy& old_copy, const Copy& copy, const Survey& survey);
 Result<void> sync_data_directory(const Copy& copy);
 
 // `work_dir` is created and removed. The caller syncs the new data directory.

@@ -6,6 +6,7 @@
 #include "bootstrap/programs.hpp"
 #include "bootstrap/sql.hpp"
 #include "os/clock.hpp"
+#include "upgrade/access.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/programs.hpp"
@@ -49,6 +50,7 @@ class Rehearser {
 
     Result<void> run() {
         auto done = create_copy();
+        if (done) report_lost_group();
         if (done) done = start_as_configured();
         if (done && check_.is_primary) done = timed([this] { return check_with_pg_upgrade(); });
         if (done) done = start_as_pg_upgrade_does();
@@ -77,9 +79,17 @@ class Rehearser {
     }
 
     Result<void> create_copy() {
-        return run_initdb(copy_, given_.survey)
+        return run_initdb(given_.old_copy, copy_, given_.survey)
             .and_then([this] { return carry_over_configuration(given_.old_copy, copy_, given_.target.settings); })
             .map([this](const std::vector<std::string>& dropped) { check_.dropped_settings = dropped; });
+    }
+
+    void report_lost_group() {
+        const auto before = access_of(given_.old_copy), after = access_of(copy_);
+        if (!before || !after || !before->allows_group()) return;
+        if (const auto group = before->places.at("").group; group != after->places.at("").group)
+            check_.warnings.push_back(
+                fmt::format("the new files cannot keep the group {}, because the agent's user is not a member", group));
     }
 
     Result<void> start(const std::vector<std::string>& options) {

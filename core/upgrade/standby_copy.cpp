@@ -7,6 +7,7 @@
 #include "commands/commands.hpp"
 #include "node/cipher.hpp"
 #include "operation/store.hpp"
+#include "upgrade/access.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/programs.hpp"
@@ -24,7 +25,7 @@ Result<void> create_empty_copy(UpgradeHost& host) {
     if (!carried) return fail(carried.error());
     if (copy.wal_dir.empty()) return {};
 
-    if (auto made = make_directories(copy.wal_dir); !made) return made;
+    if (auto made = create_directory_like(copy.wal_dir, record.old_copy.paths.data_dir + "/pg_wal"); !made) return made;
     std::error_code error;
     std::filesystem::create_directory_symlink(copy.wal_dir, copy.paths.data_dir + "/pg_wal", error);
     return error ? fail(system_error("could not link pg_wal to", copy.wal_dir, error.value())) : Result<void>{};
@@ -46,9 +47,15 @@ class SeededCopy {
         const auto& copy = record_.new_copy;
         const auto control = fill_from_seed(*seed, read, record_.old_copy, copy, record_.method_of(local()));
         if (!control) return fail(control.error());
-        auto done = server::prepare_standby(copy.paths.data_dir, std::nullopt);
-        if (done) done = sync_data_directory(copy);
-        return done.and_then([&] { return write_file(control_file_of(copy), *control); });
+        const auto access = access_of(record_.old_copy);
+        if (!access) return fail(access.error());
+        if (auto prepared = server::prepare_standby(copy.paths.data_dir, std::nullopt); !prepared) return prepared;
+        if (auto applied = apply_access(*access, copy, AccessSync::by_caller); !applied) return applied;
+        if (auto synced = sync_data_directory(copy); !synced) return synced;
+
+        const auto version_file = facts_of(copy.paths.data_dir + "/PG_VERSION");
+        if (!version_file) return fail("the seed has no PG_VERSION");
+        return write_file(control_file_of(copy), *control, version_file->ownership);
     }
 
   private:
@@ -130,8 +137,12 @@ Result<void> attach_standby_copy(UpgradeHost& host) {
     // A backup tool would restore the old version.
     auto config = host.config();
     config.server.methods = {RejoinMethod::basebackup};
-    return commands::by_hand(config, {.kind = ActionKind::rejoin, .method = method})
-        .map([](const commands::CommandResult&) {});
+    const auto attached = commands::by_hand(config, {.kind = ActionKind::rejoin, .method = method});
+    if (!attached) return fail(attached.error());
+    if (has_data) return {};
+    return access_of(record.old_copy).and_then([&](const CopyAccess& access) {
+        return apply_access(access, record.new_copy, AccessSync::each_file);
+    });
 }
 
 }  // namespace pgcm::upgrade
