@@ -10,12 +10,14 @@
 #include "node/state_store.hpp"
 #include "node/workers.hpp"
 #include "operation/blocking_cluster.hpp"
+#include "operation/store.hpp"
 #include "os/blocking.hpp"
 #include "os/clock.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/used_places.hpp"
 #include "upgrade/access.hpp"
 #include "upgrade/carry_over.hpp"
+#include "upgrade/clean_stop.hpp"
 #include "upgrade/layout.hpp"
 
 namespace pgcm::upgrade {
@@ -129,8 +131,19 @@ bool UpgradeHost::is_standby(const Copy& copy) const {
 
 Result<void> UpgradeHost::stop(const Copy& copy, server::StopMode mode) const {
     if (!is_running(copy)) return {};
-    return node::on_server(config_of(copy),
-                           [&](server::LocalServer& server) { return server.stop(mode, config_.command_timeout); });
+    if (mode != server::StopMode::clean || &copy != &current())
+        return node::on_server(config_of(copy),
+                               [&](server::LocalServer& server) { return server.stop(mode, config_.command_timeout); });
+
+    const SystemClock clock;
+    operation::PlannedStep step{operation::PlannedStepKind::stop,
+                                "disconnect the WAL consumers that had not confirmed all WAL"};
+    step.begin(clock.wall());
+    const auto stalled = stop_despite_consumers(config_);
+    if (!stalled) return fail(stalled.error());
+    step.end(stalled, clock.wall());
+    if (!stalled->empty()) operation::record_in_history(config_, record_.operation, step);
+    return {};
 }
 
 Result<void> UpgradeHost::start(bool as_is) const {
