@@ -14,6 +14,7 @@
 #include "server/data_directory/used_places.hpp"
 #include "upgrade/access.hpp"
 #include "upgrade/layout.hpp"
+#include "upgrade/programs.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -63,7 +64,8 @@ class CarryOver {
         // The server runs as this user, so it does not read such a file either.
         if (!facts || refusal(source, to_read)) return {};
         // The new version may need other paths and parameters in its configuration files than the old one.
-        const bool is_edited = source.ends_with(".conf") || source.ends_with("/conf.d");
+        const bool is_edited =
+            source.ends_with(".conf") || source.ends_with("/conf.d") || source == from_.paths.config_file;
         if (leads_outside(source) && !is_edited) return copy_link(source, target);
 
         if (facts->kind == FileKind::directory) {
@@ -126,6 +128,26 @@ class CarryOver {
                             fmt::format("PostgreSQL {} rejects the configuration: {}", to_.version, lines.front()),
                             "correct it, or give the new version another value with --set NAME=VALUE");
         }
+    }
+
+    // These defaults are chosen by whoever builds PostgreSQL. With others, the agent or the clients could not connect.
+    // They come first in postgresql.conf, so that any other entry overrides them.
+    Result<void> keep_build_defaults() const {
+        std::string lines;
+        for (const auto* name : {"port", "unix_socket_directories", "krb_server_keyfile"}) {
+            const auto before = configured_value(from_, name);
+            if (!before) return fail(before.error());
+            const auto after = configured_value(to_, name);
+            if (!after) return fail(after.error());
+            if (const auto kept = with_new_paths(*before, from_, to_); !kept.empty() && kept != *after)
+                lines += fmt::format("{} = {}  # as in PostgreSQL {}\n", name, server::configuration_quoted(kept),
+                                     from_.version);
+        }
+        if (lines.empty()) return {};
+
+        const auto& paths = to_.paths;
+        const auto file = paths.config_file.empty() ? paths.data_dir + "/postgresql.conf" : paths.config_file;
+        return read_file(file).and_then([&](const auto& text) { return write_file(file, lines + text.value_or("")); });
     }
 
   private:
@@ -209,10 +231,11 @@ Result<std::vector<std::string>> carry_over_configuration(const Copy& from, cons
     if (done = write_file(to.paths.data_dir + auto_conf, carried); !done) return fail(done.error());
 
     auto dropped = carry_over.drop_unknown_parameters();
+    if (!dropped) return dropped;
     for (const auto& [name, value] : settings)
-        if (dropped && std::ranges::count(*dropped, name) > 0)
+        if (std::ranges::count(*dropped, name) > 0)
             return fail(ErrorCode::refused, fmt::format("--set: PostgreSQL {} has no parameter {}", to.version, name));
-    return dropped;
+    return carry_over.keep_build_defaults().map([&] { return *dropped; });
 }
 
 }  // namespace pgcm::upgrade

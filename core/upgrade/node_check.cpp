@@ -39,7 +39,8 @@ class NodeChecker {
             check_.method = chooses_methods && can_reuse_files() ? best_method(old_, scratch) : FileTransfer::copy;
             check_space();
             note(measure_disk(scratch + "/sample"));
-            if (can_log_in) note(rehearse({old_, new_, target_, survey_, scratch, work_dir_of(config_)}, check_));
+            const auto host = config_.reach(*config_.find(*config_.local)).get("host").value_or("");
+            if (can_log_in) note(rehearse({old_, new_, target_, survey_, scratch, work_dir_of(config_), host}, check_));
         }
         note(remove_tree(scratch));
         return check_;

@@ -83,6 +83,12 @@ std::string job_count() {
     return std::to_string(std::clamp(std::thread::hardware_concurrency(), 1U, 8U));
 }
 
+Result<std::string> configured_value(const Copy& copy, const std::string& name) {
+    auto invocation = server_program(copy, "postgres", {"-C", name, "-D", copy.paths.data_dir});
+    if (!copy.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + copy.paths.config_file);
+    return bootstrap::output_of(invocation).map([](const std::string& text) { return boost::trim_copy(text); });
+}
+
 Result<void> prepare_work_dir(const std::string& work_dir) {
     auto done = remove_tree(work_dir);
     if (done) done = make_directory(work_dir);

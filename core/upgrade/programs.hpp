@@ -12,6 +12,8 @@ constexpr bool has_login_triggers(int version) {
 // A program of that copy's version, without libpq's variables.
 Invocation server_program(const Copy& copy, const std::string& name, const std::vector<std::string>& arguments);
 std::string job_count();
+// The value that a start of that copy would give the parameter, from its files or from its build.
+Result<std::string> configured_value(const Copy& copy, const std::string& name);
 
 // Creates an empty directory for the socket of a server that only pg_upgrade or a check uses, and its pg_hba.conf.
 Result<void> prepare_work_dir(const std::string& work_dir);

@@ -3,9 +3,13 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <boost/algorithm/string/classification.hpp>
+#include <boost/algorithm/string/trim.hpp>
+
 #include "bootstrap/programs.hpp"
 #include "bootstrap/sql.hpp"
 #include "os/clock.hpp"
+#include "postgres/socket_directory.hpp"
 #include "upgrade/access.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
@@ -51,6 +55,7 @@ class Rehearser {
     Result<void> run() {
         auto done = create_copy();
         if (done) report_lost_group();
+        if (done) done = check_address();
         if (done) done = start_as_configured();
         if (done && check_.is_primary) done = timed([this] { return check_with_pg_upgrade(); });
         if (done) done = start_as_pg_upgrade_does();
@@ -90,6 +95,33 @@ class Rehearser {
         if (const auto group = before->places.at("").group; group != after->places.at("").group)
             check_.warnings.push_back(
                 fmt::format("the new files cannot keep the group {}, because the agent's user is not a member", group));
+    }
+
+    // Once the new version has started, the upgrade cannot return by itself, and waits until the agent can connect.
+    Result<void> check_address() const {
+        const auto refuse = [this](const std::string& place, const std::string& name) {
+            return fail(
+                ErrorCode::refused,
+                fmt::format("PostgreSQL {} would not listen {}, where the agent connects", copy_.version, place),
+                "change " + name + " and pgcm's configuration before or after the upgrade");
+        };
+        const auto port = configured_value(copy_, "port");
+        if (!port) return fail(port.error());
+        if (*port != running_.port) return refuse("on port " + running_.port, "port");
+
+        const auto sockets = configured_value(copy_, "unix_socket_directories");
+        if (!sockets) return fail(sockets.error());
+        const auto& host = given_.agent_host.empty() ? running_.socket_dir : given_.agent_host;
+        const auto is_used = [&](const std::string& entry) {
+            const auto directory = boost::trim_copy_if(entry, boost::is_any_of("\" "));
+            return resolved_path(postgres::absolute_socket_directory(directory, copy_.paths.data_dir)) ==
+                   resolved_path(host);
+        };
+        // By TCP, the agent still needs some socket for its sessions as the superuser.
+        const bool is_reached =
+            is_absolute(host) ? std::ranges::any_of(postgres::split(*sockets, ','), is_used) : !sockets->empty();
+        if (is_reached) return {};
+        return refuse("in " + (is_absolute(host) ? host : running_.socket_dir), "unix_socket_directories");
     }
 
     Result<void> start(const std::vector<std::string>& options) {

@@ -10,8 +10,9 @@ struct Rehearsal {
     const Copy& new_copy;
     const Target& target;
     const Survey& survey;
-    std::string scratch;   // an empty directory, which the caller removes
-    std::string work_dir;  // for sockets; it is created and removed
+    std::string scratch;     // an empty directory, which the caller removes
+    std::string work_dir;    // for sockets; it is created and removed
+    std::string agent_host;  // by which the agent connects to its own server
 };
 
 // Adds what it finds to `check`. Error: the upgrade would fail, or would change a setting.

@@ -84,6 +84,8 @@ struct NewCopy : testing::Test {
             root.write("99/bin/" + name, std::string{postgres_99});
             fs::permissions(root / "99/bin/" + name, fs::perms::owner_all);
         }
+        root.write("15/bin/postgres", "#!/bin/sh\n");
+        fs::permissions(root / "15/bin/postgres", fs::perms::owner_all);
         root.write("15/data/postgresql.conf", "port = 5432\n");
     }
 
@@ -155,6 +157,15 @@ TEST_F(NewCopy, loses_the_parameters_that_its_version_lacks_however_often_it_is_
                   "# not in PostgreSQL 99: gone_c = '3'\nwork_mem = '8MB'\n");
     }
     EXPECT_EQ(root.read("15/data/postgresql.conf"), before);
+}
+
+TEST_F(NewCopy, keeps_the_default_port_of_the_old_build_however_often_it_is_made) {
+    root.write("15/bin/postgres", "#!/bin/sh\n[ $2 != port ] || echo 5444\n");
+    root.write("15/data/postgresql.conf", "work_mem = 7MB\n");
+    for (int round = 0; round < 2; ++round) {
+        ASSERT_TRUE(carry_over());
+        EXPECT_EQ(root.read("99/data/postgresql.conf"), "port = '5444'  # as in PostgreSQL 15\nwork_mem = 7MB\n");
+    }
 }
 
 TEST_F(NewCopy, changes_no_file_that_the_old_version_reads) {
