@@ -123,7 +123,10 @@ class Coordinator {
         if (!survey) return fail(survey.error());
         record_.initdb_options = survey->initdb_options;
         record_.superuser = survey->superuser;
-        return create_new_copy();
+        auto created = create_new_copy();
+        if (!created) return created;
+        // After a power loss, the first run of pg_upgrade uses this directory as it is.
+        return sync_data_directory(record_.new_copy).map([&] { return *created; });
     }
 
     Detail create_new_copy() {

@@ -59,7 +59,9 @@ std::string outside_wal_of(const Copy& copy) {
 Result<Paths> remove_or_empty(const std::string& directory, const Paths& in_use) {
     if (!exists(directory).value_or(true)) return Paths{};
     const bool must_stay = is_mount_point(directory) || refusal(parent_of(directory), to_write);
-    return must_stay ? empty_directory(directory, in_use) : remove_unused(directory, in_use);
+    auto kept = must_stay ? empty_directory(directory, in_use) : remove_unused(directory, in_use);
+    if (!kept) return kept;
+    return sync_directory(existing_parent(directory)).map([&] { return *kept; });
 }
 
 // On the file systems of that copy's data directory and tablespaces.
@@ -215,15 +217,16 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
         if (done = remove(record_.new_copy); !done) return done;
 
     if (const auto cloned = block_on(clone_from(config_, source, is_standby)); !cloned) return fail(cloned.error());
-    done = copy_site_files(site_files, data_dir).and_then([&] { return remove_tree(site_files); });
+    done = copy_site_files(site_files, data_dir);
     if (!done) return done;
 
     // An interrupted clone may have left no directory to take the modes from.
     if (access)
         if (auto applied = apply_access(*access, record_.old_copy, AccessSync::each_file); !applied) return applied;
 
+    // Until the record is saved, a repetition clones again and needs all the site's files.
     record_.is_old_copy_spent = false;
-    return save();
+    return save().and_then([&] { return remove_tree(site_files); });
 }
 
 Result<void> UpgradeHost::select(const Copy& copy) {

@@ -28,7 +28,8 @@ Result<void> create_empty_copy(UpgradeHost& host) {
     if (auto made = create_directory_like(copy.wal_dir, record.old_copy.paths.data_dir + "/pg_wal"); !made) return made;
     std::error_code error;
     std::filesystem::create_directory_symlink(copy.wal_dir, copy.paths.data_dir + "/pg_wal", error);
-    return error ? fail(system_error("could not link pg_wal to", copy.wal_dir, error.value())) : Result<void>{};
+    if (error) return fail(system_error("could not link pg_wal to", copy.wal_dir, error.value()));
+    return sync_directory(copy.paths.data_dir);
 }
 
 class SeededCopy {
