@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """`pgcm upgrade` by hard links and by reflinks: every node has the same rows afterwards, and after a rollback. Root."""
+import grp
 import os
 import shutil
+import signal
 import subprocess
 
 from newer_servers import bin_dir
@@ -27,6 +29,22 @@ CREATE UNLOGGED TABLE unlogged (id int PRIMARY KEY);
 INSERT INTO unlogged SELECT generate_series(1, 5000);
 SELECT lo_from_bytea(0, convert_to(repeat(md5('x'), 5000), 'UTF8'));
 """
+# Each version writes to a table of its own, whose index keeps its size and its first page.
+LOGIN_TRIGGER = """
+CREATE TABLE logins_17 (id uuid PRIMARY KEY, is_private boolean);
+CREATE TABLE logins_18 (LIKE logins_17 INCLUDING ALL);
+INSERT INTO logins_17 SELECT gen_random_uuid(), false FROM generate_series(1, 250);
+INSERT INTO logins_18 TABLE logins_17;
+CREATE VIEW logins AS SELECT 17 AS version, * FROM logins_17 UNION ALL SELECT 18, * FROM logins_18;
+CREATE FUNCTION note_login() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+    IF current_setting('listen_addresses') = '' THEN
+        EXECUTE format('INSERT INTO public.logins_%s VALUES (gen_random_uuid(), true)',
+                       current_setting('server_version_num')::int / 10000);
+    END IF;
+END $$;
+CREATE EVENT TRIGGER note_login ON login EXECUTE FUNCTION note_login();
+ALTER DATABASE shop SET event_triggers = on;
+"""
 TABLES = ("items", "parts", "kept", "nothing", "pg_largeobject")
 
 
@@ -35,6 +53,8 @@ class Methods(UpgradeScenario):
         first = self.found()
         self.create_table(first, self.cluster.dir / "space")
         first.sql(SCHEMA, 60)
+        first.sql("CREATE DATABASE shop", 30)
+        self.sql_in(first, "shop", "CREATE EXTENSION amcheck; CREATE TABLE goods TABLESPACE space AS SELECT 1 AS id")
         self.complete()
         first.sql("UPDATE items SET name = 'changed' WHERE id % 11 = 0", 60)
         first.sql("VACUUM", 60)
@@ -56,7 +76,7 @@ class Methods(UpgradeScenario):
             self.assertEqual(int(node.value("SHOW server_version_num")) // 10000, version, node.name)
             until(lambda: f"the rows of {node.name}", lambda: self.hashes(node) == hashes)
             checked = run(*node.in_network(bin_dir(17) / "pg_amcheck", "--heapallindexed", "-h", node.socket,
-                                           "-p", node.port, "postgres"), seconds=120)
+                                           "-p", node.port, "-d", "postgres", "-d", "shop"), seconds=120)
             checked.expect(0)
 
     def methods(self, *words):
@@ -65,8 +85,46 @@ class Methods(UpgradeScenario):
     def history(self, node):
         return (node.state / "journal.ndjson").read_text()
 
+    def places(self, node):
+        return [node.data, node.data / "pg_wal", *(node.data / "pg_tblspc").iterdir()]
+
+    def allow_group(self):
+        """Debian's postgres is a member of ssl-cert. The new version gets no help from the umask."""
+        for node in self.cluster:
+            self.cluster.end_agents(node)
+            umask = os.umask(0o077)
+            self.cluster.start_agents(node)
+            os.umask(umask)
+            self.cluster.healthy()
+            for place in self.places(node):
+                run("chgrp", "-R", "ssl-cert", place.resolve()).expect(0)
+                run("chmod", "-R", "g+rX", place.resolve()).expect(0)
+                place.chmod(0o2750)
+        self.complete()
+
+    def assert_group_can_read(self, *nodes):
+        group = grp.getgrnam("ssl-cert").gr_gid
+        for node in nodes:
+            self.assertEqual(node.value("SHOW data_directory_mode"), "0750", node.name)
+            files = [node.data / "PG_VERSION", node.data / "global/pg_control", min(node.data.glob("pg_wal/0*")),
+                     *(self.path_of(node, table) for table in ("pg_class", *TABLES) if table != "parts")]
+            directories = [*self.places(node), *(file.parent for file in files)]
+            for paths, mode in ((files, 0o100640), (directories, 0o42750)):
+                for path in paths:
+                    self.assertEqual((oct(path.stat().st_mode), path.stat().st_gid), (oct(mode), group), path)
+
+    def freeze_consumer(self, node, program, *words):
+        folder = self.cluster.folder(self.cluster.dir / f"{program}-{node.name}")
+        consumer = subprocess.Popen(node.in_network(bin_dir(15) / program, "-h", node.socket, "-p", node.port,
+                                                    "-d", "options=--wal_sender_timeout=0", "-D", folder, *words))
+        self.addCleanup(consumer.wait)
+        self.addCleanup(consumer.kill)
+        until(f"{program} receives", lambda: any(folder.iterdir()))
+        consumer.send_signal(signal.SIGSTOP)
+
     def test_links_then_a_failover_and_a_rollback(self):
         first = self.build()
+        self.allow_group()
         # An extension of a table is not logged, so the standbys lack such pages.
         with open(self.path_of(first, "items"), "ab") as file:
             file.write(bytes(3 * 8192))
@@ -80,8 +138,17 @@ class Methods(UpgradeScenario):
 
         self.assertEqual(self.methods("--no-link"), ["copy", "copy", "copy"])
         self.assertEqual(self.methods(), ["link", "link", "copy"])
-        self.to_17().expect(0)
+        for node in (first, self.cluster["p2"]):
+            self.freeze_consumer(node, "pg_receivewal")
+        self.freeze_consumer(first, "pg_basebackup", "--checkpoint=fast", "--format=tar", "--max-rate=1M", "-Xnone")
+        self.assertNotIn("cloned", str(self.to_17().expect(0).json["steps"]))
         self.assert_all_have(before, 17)
+        with self.subTest("group access"):
+            self.assert_group_can_read(*self.cluster)
+        for node in (first, self.cluster["p2"]):
+            with self.subTest("frozen consumers", node=node.name):
+                self.assertEqual(node.server_log.read_text().count("immediate shutdown"), 0)
+                self.assertRegex(self.history(node), "disconnect the WAL consumers.*pg_receivewal")
         for node in self.cluster:
             links = node.name != "p3"
             self.assertEqual(self.inodes(node) == files[node], links, node.name)
@@ -100,6 +167,7 @@ class Methods(UpgradeScenario):
         self.assert_all_have(before, 15)
         for node in self.cluster:
             self.assertEqual((node.data / "site/.credentials").read_text(), node.name)
+        self.assert_group_can_read(first, second)
         self.upgrade("--finish").expect(0)
         self.assertEqual(list(self.cluster.dir.rglob("PG_17_*")), [])
         self.complete()
@@ -125,15 +193,53 @@ class Methods(UpgradeScenario):
 
     def test_a_standby_whose_files_differ_is_cloned(self):
         first = self.build()
+        self.allow_group()
         second = self.cluster["p2"]
         self.replicate("CHECKPOINT")
         second.sql("CHECKPOINT", 60)
         before = self.hashes(first)
         os.truncate(self.path_of(second, "kept"), 8192)
 
-        self.to_17().expect(0)
+        self.assertIn("'p2 had to be cloned", str(self.to_17().expect(0).json["steps"]))
         self.assert_all_have(before, 17)
+        self.assert_group_can_read(*self.cluster)
         self.assertRegex(self.history(second), r"has 8192 bytes, but \d+ on the primary; cloning the primary instead")
+
+    def let_triggers_fire(self):
+        """Stands in for any other writer in pg_upgrade's servers, such as a preloaded library."""
+        program = bin_dir(18) / "pg_upgrade"
+        real = program.rename(program.with_suffix(".real"))
+        self.addCleanup(real.rename, program)
+        program.write_text(f'#!/bin/sh\nPGOPTIONS= exec {real} "$@"\n')
+        program.chmod(0o755)
+
+    def test_writes_during_pg_upgrade(self):
+        first = self.found()
+        first.sql("CREATE DATABASE shop", 30)
+        self.complete()
+        self.to_17().expect(0)
+        self.settle()
+        self.sql_in(first, "shop", "CREATE EXTENSION amcheck;" + LOGIN_TRIGGER)
+        # PostgreSQL 17.12 gives each new column the option pg_attver, which 18.6 cannot restore.
+        self.sql_in(first, "shop", "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384")
+
+        def upgrade_and_find_writers(*words):
+            self.upgrade("--finish").expect(0)
+            self.settle()
+            self.assertNotIn("cloned", str(self.to(18, *words).expect(0).json["steps"]))
+            self.settle()
+            for node in self.cluster:
+                for sql in ("SELECT bt_index_check('logins_17_pkey', true), bt_index_check('logins_18_pkey', true)",
+                            "TABLE logins"):
+                    self.assertEqual(self.sql_in(node, "shop", sql), self.sql_in(first, "shop", sql), node.name)
+            return self.sql_in(first, "shop", "SELECT DISTINCT version FROM logins WHERE is_private ORDER BY 1")
+
+        self.assertEqual(upgrade_and_find_writers("--no-link"), [])
+        self.let_triggers_fire()
+        for words in (["--no-link"], []):
+            self.upgrade("--rollback").expect(0)
+            self.settle()
+            self.assertEqual(upgrade_and_find_writers(*words), [(17,), (18,)])
 
     def test_lost_primary_after_a_standby_has_linked(self):
         first = self.build()

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """`pgcm upgrade` with a site's own schema, files and disks: the check foresees a failure; nothing else changes."""
 import os
+import re
 import shutil
 
 from newer_servers import bin_dir
@@ -49,6 +50,9 @@ class Check(Site):
         hba.write_text(rules + "host all all 192.0.2.1/32 unknown_method\n")
         self.assert_not_ready("does not start", "unknown_method")
         hba.write_text(rules)
+
+        for setting in ("port=5999", f"unix_socket_directories={self.cluster.dir}"):
+            self.assertIn("would not listen", str(self.to_17("--check", "--set", setting).expect(5).json["nodes"]))
 
         # Each fits alone.
         disk = self.mount_memory(self.cluster.dir / "small", "60m")
@@ -117,9 +121,13 @@ class Check(Site):
 
 
 class EarlySeventeen(Site):
-    def test_limit_of_slots_that_pgcm_init_sets(self):
+    def test_limit_of_slots_and_default_socket_directory(self):
         node = self.alone()
         limit = node.value("SHOW max_slot_wal_keep_size")
+        # The default is /var/run/postgresql in Debian's build, and /tmp in conda-forge's.
+        file = node.data / "postgresql.conf"
+        file.write_text(re.sub(r"(?m)^unix_socket_directories.*", "", file.read_text()))
+        self.assertEqual(node.sql("SELECT FROM pg_file_settings WHERE name = 'unix_socket_directories'"), [])
         self.upgrade("--to", "17", "--bin-dir", str(bin_dir("17.5"))).expect(0)
         self.settle()
         self.assertEqual((node.value("SHOW server_version"), node.value("SHOW max_slot_wal_keep_size")),
@@ -182,6 +190,7 @@ class Files(Site):
             data, wal = (self.mount_memory(self.cluster.dir / f"{node.name}-{kind}") for kind in ("data", "wal"))
             places[node] = data, wal
             self.move_while_stopped(node, [(node.data / "pg_wal", wal / "15"), (node.data, data / "main")])
+            (wal / "15").chmod(0o750)
             self.cluster.healthy()
         self.complete()
         self.settle()
@@ -193,6 +202,7 @@ class Files(Site):
         for node, (data, wal) in places.items():
             self.assertEqual((node.data, (node.data / "pg_wal").resolve()), (data / "main-17", wal / "17"))
             self.assertEqual([*data.glob("[!.]*"), *wal.iterdir()], [data / "main-17", wal / "17"])
+            self.assertEqual([path.stat().st_mode & 0o777 for path in (node.data, wal / "17")], [0o700, 0o750])
             self.assertFalse(os.path.lexists(node.dir / "data"))
 
     def test_data_directory_that_is_a_mount_point(self):
