@@ -16,6 +16,7 @@
 #include "upgrade/order_client.hpp"
 #include "upgrade/primary.hpp"
 #include "upgrade/programs.hpp"
+#include "upgrade/replication_check.hpp"
 #include "upgrade/seed.hpp"
 #include "upgrade/statistics.hpp"
 
@@ -119,6 +120,8 @@ class Coordinator {
     }
 
     Detail prepare() {
+        if (const auto live = await_owing_consumers(record_.old_copy, config().command_timeout); !live)
+            return fail(live.error());
         const auto survey = survey_primary(record_.old_copy, record_.new_copy.version);
         if (!survey) return fail(survey.error());
         record_.initdb_options = survey->initdb_options;

@@ -141,7 +141,7 @@ Result<void> UpgradeHost::stop(const Copy& copy, server::StopMode mode) const {
     operation::PlannedStep step{operation::PlannedStepKind::stop,
                                 "disconnect the WAL consumers that had not confirmed all WAL"};
     step.begin(clock.wall());
-    const auto stalled = stop_despite_consumers(config_);
+    const auto stalled = stop_despite_consumers(config_, copy);
     if (!stalled) return fail(stalled.error());
     step.end(stalled, clock.wall());
     if (!stalled->empty()) operation::record_in_history(config_, record_.operation, step);

@@ -2,7 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <thread>
+
 #include "bootstrap/sql.hpp"
+#include "os/clock.hpp"
+#include "output/units.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -59,6 +63,49 @@ Result<void> check_subscriptions(const bootstrap::HostServer& server, int old_ve
 }
 
 }  // namespace
+
+Result<std::vector<OwingConsumer>> owing_consumers(const Copy& copy) {
+    const auto server = running_server(copy);
+    if (!server) return fail(server.error());
+    const auto slots = bootstrap::query_as_superuser(*server, R"(
+SELECT active_pid, slot_name, confirmed_flush_lsn, database FROM pg_replication_slots
+ WHERE slot_type = 'logical' AND active AND NOT temporary AND NOT pg_is_in_recovery())");
+    if (!slots) return fail(slots.error());
+
+    std::vector<OwingConsumer> owing;
+    for (const auto& row : slots->rows)
+        if (const auto slot = row.at(1).value_or(""); has_pending_changes(*server, slot, row.at(3).value_or("")))
+            owing.push_back(
+                {.pid = std::stoi(row.at(0).value_or("0")), .slot = slot, .confirmed = row.at(2).value_or("")});
+    return owing;
+}
+
+Result<void> await_owing_consumers(const Copy& copy, milliseconds timeout) {
+    auto silent = owing_consumers(copy);
+    if (!silent) return fail(silent.error());
+    const SystemClock clock;
+    for (const auto deadline = clock.now() + timeout; !silent->empty();) {
+        const auto slot = silent->front().slot;
+        if (clock.now() >= deadline)
+            return fail(ErrorCode::refused,
+                        fmt::format("the consumer of the logical slot {} has confirmed nothing for {}", slot,
+                                    output::duration(timeout)),
+                        "let it catch up, or drop the slot");
+
+        // One that wal_sender_timeout has disconnected meanwhile is still behind.
+        const auto sql =
+            fmt::format("SELECT FROM pg_replication_slots WHERE slot_name = {} AND confirmed_flush_lsn::text = {}",
+                        bootstrap::literal(slot), bootstrap::literal(silent->front().confirmed));
+        const auto unmoved = running_server(copy).and_then(
+            [&](const auto& server) { return bootstrap::query_as_superuser(server, sql); });
+        if (!unmoved) return fail(unmoved.error());
+        if (unmoved->rows.empty())
+            silent->erase(silent->begin());
+        else
+            std::this_thread::sleep_for(200ms);
+    }
+    return {};
+}
 
 Result<void> check_replication(const config::Config& config, const bootstrap::HostServer& server, int old_version,
                                NodeCheck& check) {

@@ -8,4 +8,14 @@ namespace pgcm::upgrade {
 Result<void> check_replication(const config::Config& config, const bootstrap::HostServer& server, int old_version,
                                NodeCheck& check);
 
+// A connected logical consumer that has changes left to confirm. pg_upgrade fails unless it does.
+struct OwingConsumer {
+    int pid = 0;  // of its walsender
+    std::string slot, confirmed;
+};
+// Of a running primary.
+Result<std::vector<OwingConsumer>> owing_consumers(const Copy& copy);
+// Error: one of them confirms nothing within the timeout, and so would fail the upgrade during the outage.
+Result<void> await_owing_consumers(const Copy& copy, milliseconds timeout);
+
 }  // namespace pgcm::upgrade

@@ -3,6 +3,8 @@
 import os
 import re
 import shutil
+import signal
+import subprocess
 
 from newer_servers import bin_dir
 from processes import run
@@ -104,6 +106,34 @@ class Check(Site):
 
         node.sql("SELECT pg_replication_slot_advance('feed', pg_current_wal_lsn())", 30)
         self.assertEqual(self.to(18, "--check").expect(0).json["nodes"][0]["slots"], ["feed (kept)"])
+
+        node.sql("SELECT pg_drop_replication_slot('feed')")
+        node.sql("SELECT pg_create_logical_replication_slot('frozen', 'test_decoding')", 30)
+        consumer = subprocess.Popen(node.in_network(
+            bin_dir(17) / "pg_recvlogical", "-h", node.socket, "-p", node.port, "--slot=frozen", "--start", "-F1",
+            "-s1", "-f", self.cluster.dir / "changes", "-d", "dbname=postgres options=--wal_sender_timeout=0"))
+        self.addCleanup(consumer.wait)
+        self.addCleanup(consumer.kill)
+
+        def catch_up_and_freeze():
+            end = node.value("SELECT pg_current_wal_lsn()")
+            consumer.send_signal(signal.SIGCONT)
+            until("the consumer catches up", lambda: node.value(
+                f"SELECT active AND confirmed_flush_lsn >= '{end}' FROM pg_replication_slots"))
+            consumer.send_signal(signal.SIGSTOP)
+
+        catch_up_and_freeze()
+        node.sql("INSERT INTO fed VALUES (2)")
+        postmaster = node.postmaster()
+        self.assertIn("the logical slot frozen has confirmed nothing", self.to(18).expect(5).err)
+        self.settle()
+        self.assertEqual(node.postmaster(), postmaster)
+
+        catch_up_and_freeze()
+        self.to(18).expect(0)
+        self.settle()
+        self.assertRegex((node.state / "journal.ndjson").read_text(), "disconnect the WAL consumers.*slot frozen")
+        self.assertEqual(node.sql("SELECT slot_name FROM pg_replication_slots"), [("frozen",)])
 
     def test_superuser_with_another_name(self):
         node = self.alone()
