@@ -96,10 +96,9 @@ class CarryOver {
         namespace fs = std::filesystem;
         std::error_code error;
         const auto destination = fs::path{resolved_path(parent_of(source))} / fs::read_symlink(source, error);
-        if (!error) fs::remove(target, error);
-        if (!error) fs::create_symlink(destination.lexically_normal(), target, error);
         if (error) return fail(system_error("could not copy the symbolic link", source, error.value()));
-        return sync_directory(parent_of(target));
+        return remove_file(target).and_then(
+            [&] { return make_symlink(destination.lexically_normal().string(), target); });
     }
 
     Result<void> copy_file(const std::string& source, const std::string& target, std::uint32_t mode) const {

@@ -11,7 +11,7 @@ constexpr std::string_view probe_source = "/pgsql_tmp.pgcm-source", probe_target
 bool can_transfer(const std::string& file, const std::string& directory, FileTransfer method) {
     const auto target = directory + std::string{probe_target};
     (void)remove_file(target);
-    const bool works = transfer_file(file, target, method).has_value();
+    const bool works = transfer_file_unsynced(file, target, method).has_value();
     (void)remove_file(target);
     return works;
 }

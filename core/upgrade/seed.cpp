@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <filesystem>
-#include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -20,8 +18,6 @@ namespace pgcm::upgrade {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Seed::File, path, size, stored)
 
 namespace {
-
-namespace fs = std::filesystem;
 
 constexpr std::size_t seed_chunk_bytes = std::size_t{4} << 20U;
 const std::string seed_manifest = std::string{seed_directory} + "/manifest.json";
@@ -45,19 +41,17 @@ std::string old_place(const Copy& from, const std::string& path) {
 
 class SeedWriter {
   public:
-    SeedWriter(const Copy& from, const Copy& to, const ReuseProof& proof)
-        : from_(from), to_(to), proof_(proof), contents_(in_new_copy(seed_contents), std::ios::binary) {}
+    SeedWriter(const Copy& from, const Copy& to, const ReuseProof& proof) : from_(from), to_(to), proof_(proof) {}
 
     Result<void> write(const server::ControlData& stopped) {
         const auto names = names_in(to_.paths.data_dir);
         if (!names) return fail(names.error());
+        if (auto removed = remove_file_unsynced(in_new_copy(seed_contents)); !removed) return removed;
         if (auto added = add_file("PG_VERSION"); !added) return added;
         for (const auto& name : *names) {
             if (!server::is_postgres_directory(name)) continue;
             if (auto added = add_directory(name); !added) return added;
         }
-        contents_.close();
-        if (!contents_) return fail("could not write " + in_new_copy(seed_contents));
 
         const nlohmann::json manifest{{"checkpoint", stopped.checkpoint.value_or(Lsn{}).value},
                                       {"checksums", stopped.checksums},
@@ -117,20 +111,19 @@ class SeedWriter {
     Result<void> add_file(const std::string& path) {
         PGCM_ASSERT(!seed_.relations.contains(path));
         constexpr std::size_t largest_file = (std::size_t{1} << 30U) + 1;  // a segment of a relation or of WAL
-        const auto content = read_whole(in_new_copy(path), largest_file, Pipe::passed_over);
+        auto content = read_whole(in_new_copy(path), largest_file, Pipe::passed_over);
         if (!content) return fail(system_error("could not read", in_new_copy(path), content.error().value()));
         if (content->size() >= largest_file) return fail(in_new_copy(path) + " is larger than 1 GB");
 
         const auto stored = content->find_last_not_of('\0') + 1;  // npos + 1 is 0
-        contents_.write(content->data(), static_cast<std::streamsize>(stored));
         seed_.files.push_back({path, content->size(), stored});
-        return {};
+        content->resize(stored);
+        return append_unsynced(in_new_copy(seed_contents), *content);
     }
 
     const Copy& from_;
     const Copy& to_;
     const ReuseProof& proof_;
-    std::ofstream contents_;
     Seed seed_;
 };
 
@@ -183,10 +176,8 @@ Result<void> create_directories(const Seed& seed, const Copy& from, const Copy& 
         const auto place = to.paths.data_dir + "/" + path;
         // A standby's tablespace may have another location than the primary's.
         if (const auto old_link = old_place(from, path); is_tablespace(path) && is_link(old_link)) {
-            std::error_code error;
-            fs::create_directory_symlink(resolved_path(old_link), place, error);
-            if (error) return fail(system_error("could not create the symbolic link", place, error.value()));
-        } else if (auto made = make_directory(resolved_path(place), mode); !made) {
+            if (auto linked = make_symlink_unsynced(resolved_path(old_link), place); !linked) return linked;
+        } else if (auto made = make_directory_unsynced(resolved_path(place), mode); !made) {
             return made;
         }
     }
@@ -213,8 +204,8 @@ Result<void> transfer_relations(const Seed& seed, const Copy& from, const Copy& 
         for (const auto& [number, files] : *relations) {
             if (!seed.relations.contains(fmt::format("{}/{}", directory, number))) continue;
             for (const auto& name : files) {
-                auto done = transfer_file(fmt::format("{}/{}", old_directory, name),
-                                          fmt::format("{}/{}/{}", to.paths.data_dir, directory, name), method);
+                auto done = transfer_file_unsynced(fmt::format("{}/{}", old_directory, name),
+                                                   fmt::format("{}/{}/{}", to.paths.data_dir, directory, name), method);
                 if (!done) return done;
             }
         }
@@ -223,12 +214,7 @@ Result<void> transfer_relations(const Seed& seed, const Copy& from, const Copy& 
 }
 
 Result<void> create_file(const std::string& path, const std::string& content, std::uint32_t mode) {
-    std::ofstream file{path, std::ios::binary};
-    std::error_code error;
-    fs::permissions(path, static_cast<fs::perms>(mode), error);
-    file << content;
-    file.close();
-    return file && !error ? Result<void>{} : fail("could not write " + path);
+    return remove_file_unsynced(path).and_then([&] { return append_unsynced(path, content, mode); });
 }
 
 }  // namespace

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <filesystem>
-
 #include "commands/commands.hpp"
 #include "node/cipher.hpp"
 #include "operation/store.hpp"
@@ -26,10 +24,7 @@ Result<void> create_empty_copy(UpgradeHost& host) {
     if (copy.wal_dir.empty()) return {};
 
     if (auto made = create_directory_like(copy.wal_dir, record.old_copy.paths.data_dir + "/pg_wal"); !made) return made;
-    std::error_code error;
-    std::filesystem::create_directory_symlink(copy.wal_dir, copy.paths.data_dir + "/pg_wal", error);
-    if (error) return fail(system_error("could not link pg_wal to", copy.wal_dir, error.value()));
-    return sync_directory(copy.paths.data_dir);
+    return make_symlink(copy.wal_dir, copy.paths.data_dir + "/pg_wal");
 }
 
 class SeededCopy {
