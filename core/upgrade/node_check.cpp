@@ -165,7 +165,7 @@ class NodeChecker {
 
     Result<void> check_archive(const bootstrap::HostServer& server) {
         const auto commands = bootstrap::query_as_superuser(server, R"(
-SELECT name, setting FROM pg_settings WHERE setting NOT IN ('', '(disabled)') AND (name = 'restore_command'
+SELECT name, setting FROM pg_settings WHERE setting NOT IN ('', '(disabled)', 'true') AND (name = 'restore_command'
     OR name IN ('archive_command', 'archive_library') AND current_setting('archive_mode') <> 'off'))");
         if (!commands) return fail(commands.error());
 
