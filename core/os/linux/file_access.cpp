@@ -5,7 +5,7 @@
 
 #include <cerrno>
 
-#include "os/linux/descriptor.hpp"
+#include "os/sync.hpp"
 
 namespace pgcm {
 
@@ -24,14 +24,7 @@ Result<bool> set_access_unsynced(const std::string& path, const Ownership& wante
 Result<void> set_access(const std::string& path, const Ownership& wanted) {
     const auto differed = set_access_unsynced(path, wanted);
     if (!differed) return fail(differed.error());
-    if (!*differed) return {};
-
-    const Descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
-    if (!file && errno == ENOENT) return {};
-    // Some file systems cannot sync a directory.
-    if (!file || (::fsync(file.get()) != 0 && errno != EINVAL))
-        return fail(system_error("could not sync", path, errno));
-    return {};
+    return *differed ? sync_file(real_place(path)) : Result<void>{};
 }
 
 }  // namespace pgcm
