@@ -76,8 +76,10 @@ pgcm_planned_test(upgrade_power hosts upgrade_power PowerLoss.test_upgrade)
 pgcm_planned_test(rollback_power hosts upgrade_power PowerLoss.test_rollback)
 
 set(group upgrade_sites)
-pgcm_planned_test(upgrade_methods root upgrade_methods)
-pgcm_planned_test(upgrade_site root upgrade_site Check Files)
+pgcm_planned_test(upgrade_methods root upgrade_methods Methods)
+pgcm_planned_test(upgrade_writes root upgrade_methods Writes)
+pgcm_planned_test(upgrade_site root upgrade_site Check)
+pgcm_planned_test(upgrade_files root upgrade_site Files)
 pgcm_planned_test(upgrade_early_17 "root;micromamba" upgrade_site EarlySeventeen)
 
 set(group backup)

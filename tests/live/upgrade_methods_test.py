@@ -205,6 +205,35 @@ class Methods(UpgradeScenario):
         self.assert_group_can_read(*self.cluster)
         self.assertRegex(self.history(second), r"has 8192 bytes, but \d+ on the primary; cloning the primary instead")
 
+    def test_lost_primary_after_a_standby_has_linked(self):
+        first = self.build()
+        second, keeper = self.cluster["p2"], self.cluster["p3"]
+        # The keeper receives the last commits, and replays them only after its restart.
+        keeper.sql("SELECT pg_wal_replay_pause()")
+        first.sql("INSERT INTO kept SELECT generate_series(1, 500000)", 60)
+        before = self.hashes(first)
+        command = subprocess.Popen(first.pgcm(None, "upgrade", "--to", "17", "--bin-dir", bin_dir(17), "--yes"),
+                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(command.wait)
+        self.addCleanup(command.kill)
+        until("the agent is held", (first.state / "upgrade.hold").exists, 120)
+        until("pg_upgrade runs", lambda: "/pg_upgrade " in str(first.processes()))
+        keeper.freeze_host()  # so that the upgrade cannot end
+        until("p2 has linked", lambda: self.record(second)["cloned"], 120)
+        self.assertIn("only p3 has the old version's data", self.upgrade("--rollback").expect(5).err)
+        self.cluster.lose_host(first)
+        keeper.thaw_host()
+
+        for node in (keeper, second):
+            self.upgrade("--rollback", "--abandon", node=node).expect(0)
+        self.assertEqual(self.hashes(self.cluster.wait_primary(first)), before)
+
+        self.cluster.start_agents(first)
+        self.upgrade("--rollback", "--abandon", node=first).expect(0)
+        self.assert_all_have(before, 15)
+
+
+class Writes(UpgradeScenario):
     def let_triggers_fire(self):
         """Stands in for any other writer in pg_upgrade's servers, such as a preloaded library."""
         program = bin_dir(18) / "pg_upgrade"
@@ -240,33 +269,6 @@ class Methods(UpgradeScenario):
             self.upgrade("--rollback").expect(0)
             self.settle()
             self.assertEqual(upgrade_and_find_writers(*words), [(17,), (18,)])
-
-    def test_lost_primary_after_a_standby_has_linked(self):
-        first = self.build()
-        second, keeper = self.cluster["p2"], self.cluster["p3"]
-        # The keeper receives the last commits, and replays them only after its restart.
-        keeper.sql("SELECT pg_wal_replay_pause()")
-        first.sql("INSERT INTO kept SELECT generate_series(1, 500000)", 60)
-        before = self.hashes(first)
-        command = subprocess.Popen(first.pgcm(None, "upgrade", "--to", "17", "--bin-dir", bin_dir(17), "--yes"),
-                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        self.addCleanup(command.wait)
-        self.addCleanup(command.kill)
-        until("the agent is held", (first.state / "upgrade.hold").exists, 120)
-        until("pg_upgrade runs", lambda: "/pg_upgrade " in str(first.processes()))
-        keeper.freeze_host()  # so that the upgrade cannot end
-        until("p2 has linked", lambda: self.record(second)["cloned"], 120)
-        self.assertIn("only p3 has the old version's data", self.upgrade("--rollback").expect(5).err)
-        self.cluster.lose_host(first)
-        keeper.thaw_host()
-
-        for node in (keeper, second):
-            self.upgrade("--rollback", "--abandon", node=node).expect(0)
-        self.assertEqual(self.hashes(self.cluster.wait_primary(first)), before)
-
-        self.cluster.start_agents(first)
-        self.upgrade("--rollback", "--abandon", node=first).expect(0)
-        self.assert_all_have(before, 15)
 
 
 if __name__ == "__main__":

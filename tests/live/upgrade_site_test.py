@@ -53,8 +53,12 @@ class Check(Site):
         self.assert_not_ready("does not start", "unknown_method")
         hba.write_text(rules)
 
-        for setting in ("port=5999", f"unix_socket_directories={self.cluster.dir}"):
-            self.assertIn("would not listen", str(self.to_17("--check", "--set", setting).expect(5).json["nodes"]))
+        file = node.data / "postgresql.conf"
+        settings = file.read_text()
+        for pending in ("port = 5999", f"unix_socket_directories = '{self.cluster.dir}'"):
+            file.write_text(f"{settings}\n{pending}\n")
+            self.assert_not_ready("would not listen")
+        file.write_text(settings)
 
         # Each fits alone.
         disk = self.mount_memory(self.cluster.dir / "small", "60m")
