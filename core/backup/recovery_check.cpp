@@ -19,7 +19,8 @@ constexpr std::size_t short_header_bytes = 24, long_header_bytes = 40, remaining
 constexpr std::string_view recovered_sql = R"(SELECT pg_last_wal_replay_lsn(),
   to_char(pg_last_xact_replay_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.US "UTC"'),
   (SELECT string_agg(quote_ident(datname), ', ') FROM pg_database
-    WHERE datconnlimit = -2 OR oid NOT IN (SELECT pg_tablespace_databases(dattablespace))))";
+    WHERE datconnlimit = -2 OR oid NOT IN (SELECT pg_tablespace_databases(dattablespace))),
+  (SELECT nullif(count(*), 0) FROM pg_prepared_xacts))";
 
 std::size_t number_at(std::string_view bytes, std::size_t offset) {
     std::uint32_t number = 0;
@@ -30,7 +31,7 @@ std::size_t number_at(std::string_view bytes, std::size_t offset) {
 // The archive of a busy server ends within a record, which no recovery can replay.
 Result<void> check_rest_is_unfinished(Repository& repository, const RestorePlan& plan,
                                       const bootstrap::HostServer& server, Lsn reached) {
-    const auto lineage = Archive::of(repository, plan.backup.system_identifier).and_then([&](const Archive& archive) {
+    const auto lineage = Archive::of(repository, plan.backup).and_then([&](const Archive& archive) {
         return archive.lineage(plan.target.timeline.value());
     });
     if (!lineage) return fail(lineage.error());
@@ -90,6 +91,7 @@ Result<std::string> check_recovery(Repository& repository, const RestorePlan& pl
     auto summary =
         fmt::format("replayed up to LSN {}; last commit {}", to_string(reached),
                     row.at(1) ? "at " + *row.at(1) : "before the backup of " + output::time(plan.backup.ended));
+    if (const auto& prepared = row.at(3)) summary += "; pg_prepared_xacts has " + *prepared + " to commit or roll back";
     if (!plan.shortfall.empty()) summary += "; PARTIAL: " + plan.shortfall;
 
     auto whole = check_position(repository, plan, server, reached);

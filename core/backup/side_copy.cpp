@@ -12,6 +12,7 @@
 #include "output/units.hpp"
 #include "postgres/timeline_history.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/limits.hpp"
 #include "server/data_directory/own_files.hpp"
 #include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/used_places.hpp"
@@ -23,6 +24,7 @@ namespace {
 
 // Below this, a recovery beside the running server is given up rather than let that one's disk fill.
 constexpr std::uint64_t least_free_bytes = std::uint64_t{64} << 20U;
+constexpr const char* recovery_failed = "recovery failed: ";
 
 // An LSN names the first record that is left out, whether it comes from pg_waldump or from pg_current_wal_lsn().
 std::vector<std::string> target_options(const std::optional<RestorePlan>& plan) {
@@ -162,9 +164,11 @@ Result<void> SideCopy::restore(Repository& repository, const RestorePlan& plan, 
 }
 
 Result<void> SideCopy::adopt_configuration() const {
-    return server::adopt_configuration(files_, path_).and_then([this] {
-        return server::adopt_own_files(files_, path_);
-    });
+    auto done = server::adopt_configuration(files_, path_);
+    if (done) done = server::adopt_own_files(files_, path_);
+    // No server starts with less room than its prepared transactions take.
+    if (!done || names_in(path_ + "/pg_twophase").value_or(Paths{}).empty()) return done;
+    return server::set_parameters(path_, server::limits_to_raise(files()));
 }
 
 Result<void> SideCopy::prepare_recovery() const {
@@ -184,7 +188,7 @@ Result<void> SideCopy::prepare_recovery() const {
 }
 
 Result<void> SideCopy::recover(const Repository& repository, const RestorePlan& plan, const Watch& watch) const {
-    return run_server(repository, plan, {}, watch).and_then([this] {
+    return replay(repository, plan, {}, watch).and_then([this] {
         return server::prepare_standby(path_, server::Upstream{});
     });
 }
@@ -195,9 +199,7 @@ Result<void> SideCopy::promote(Repository& repository, const std::optional<Resto
         const auto reached = plan ? check_recovery(repository, *plan, server) : Result<std::string>{};
         return reached.and_then([&](const std::string& text) { return work(server, text); });
     };
-    return run_server(repository, plan, check_and_work, watch).and_then([this] {
-        return correct_newest_history(path_);
-    });
+    return replay(repository, plan, check_and_work, watch).and_then([this] { return correct_newest_history(path_); });
 }
 
 Result<bootstrap::HostServer> SideCopy::private_server() const {
@@ -228,13 +230,27 @@ Invocation SideCopy::postgres_for(const bootstrap::HostServer& server) const {
     return postgres;
 }
 
+// Without hot standby, recovery fails only once the WAL uses more than a limit allows, such as that of prepared
+// transactions. pg_control then has the primary's limits of that time.
+Result<void> SideCopy::replay(const Repository& repository, const std::optional<RestorePlan>& plan, const Ready& work,
+                              const Watch& watch) const {
+    for (server::Parameters raised;;) {
+        auto done = run_server(repository, plan, work, watch);
+        if (done || !pgcm::exists(path_ + "/recovery.signal").value_or(false)) return done;
+        if (!done.error().what.starts_with(recovery_failed)) return done;
+
+        const auto limits = server::limits_to_raise(files());
+        if (limits.empty() || std::exchange(raised, limits) == limits) return done;
+        if (auto set = server::set_parameters(path_, limits); !set) return set;
+    }
+}
+
 Result<void> SideCopy::run_server(const Repository& repository, const std::optional<RestorePlan>& plan,
                                   const Ready& work, const Watch& watch) const {
     const auto server = prepare_recovery().and_then([this] { return private_server(); });
     if (!server) return fail(server.error());
 
     auto postgres = postgres_for(*server);
-    // Without hot standby, recovery accepts lower limits than the primary had.
     postgres.argv.insert(postgres.argv.end(),
                          {"--hot_standby=off", "--archive_mode=on",
                           "--archive_cleanup_command=", "--recovery_end_command=", "--recovery_min_apply_delay=0",
@@ -259,8 +275,7 @@ Result<void> SideCopy::run_server(const Repository& repository, const std::optio
     auto is_gone = end_processes();
     if (!ended) return fail(ended.error());
     if (ended->ok() && (is_stopping || !work)) return is_gone;
-    return fail("recovery failed: " + recovery_failure(server::log_tail(postgres.log_file)),
-                "see " + postgres.log_file);
+    return fail(recovery_failed + recovery_failure(server::log_tail(postgres.log_file)), "see " + postgres.log_file);
 }
 
 Result<bootstrap::HostServer> SideCopy::start() const {

@@ -52,6 +52,8 @@ class SideCopy {
     Result<bootstrap::HostServer> private_server() const;
     Invocation postgres_for(const bootstrap::HostServer& server) const;
     using Ready = std::function<Result<void>(const bootstrap::HostServer&)>;
+    Result<void> replay(const Repository& repository, const std::optional<RestorePlan>& plan, const Ready& work,
+                        const Watch& watch) const;
     Result<void> run_server(const Repository& repository, const std::optional<RestorePlan>& plan, const Ready& work,
                             const Watch& watch) const;
     Result<void> signal_stop(const std::string& mode) const;

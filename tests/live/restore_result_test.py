@@ -108,6 +108,34 @@ class Targets(OneNode):
         self.assertEqual(list(self.cluster.dir.glob("**/*pgcm-unlogged*")), [])
 
 
+class Limits(OneNode):
+    def set_limit(self, value):
+        self.pgcm(self.primary, "settings", "--yes", "--restart", f"max_prepared_transactions={value}").expect(0)
+        self.cluster.healthy()
+        self.assertEqual(self.primary.value("SHOW max_prepared_transactions"), str(value))
+
+    def test_only_the_wal_has_prepared_transactions(self):
+        self.write("first")
+        self.set_up_backups()
+        self.set_limit(5)
+        self.primary.psql("BEGIN; INSERT INTO notes (note) VALUES ('prepared'); PREPARE TRANSACTION 'x';").expect(0)
+        target = self.write("second")
+        self.primary.sql("COMMIT PREPARED 'x'")
+        self.set_limit(0)
+        self.archive_notes("discarded")
+        self.pgcm(self.primary, "backup", "drill").expect(0)
+
+        def assert_can_commit(node, output):
+            self.assertIn("pg_prepared_xacts has 1", output.expect(0).out)
+            node.sql("COMMIT PREPARED 'x'")
+            self.assertEqual(self.notes_on(node), ["first", "prepared", "second"])
+        assert_can_commit(self.primary, self.restore("--to", target))
+        self.switch()
+        self.cluster.lose_host(self.primary)
+        spare = self.spare_host()
+        assert_can_commit(spare, self.init_from_backup(spare, "--to", target))
+
+
 class Failovers(BackedUp):
     def test_pg_rewind_reads_the_archive(self):
         self.set_up_backups()

@@ -7,6 +7,7 @@
 #include "os/sync.hpp"
 #include "server/data_directory/auto_conf.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/limits.hpp"
 #include "server/data_directory/own_files.hpp"
 #include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/runtime_files.hpp"
@@ -25,19 +26,6 @@ std::string upstream_in_state(const ServerFiles& place) {
 }
 std::string mark_beside(const ServerFiles& place) {
     return real_place(place.data_dir) + ".pgcm-rewinding";
-}
-
-Result<void> raise_settings(const ServerFiles& place) {
-    const auto all_needed = needed_settings(place);
-    std::vector<std::string> names;
-    for (const auto& [name, needed] : all_needed)
-        if (needed > 0) names.push_back(name);
-    Parameters raised;
-    for (const auto& [name, has] : configured_all(place, names)) {
-        const int needed = all_needed.at(name);
-        if (!has.empty() && std::atoi(has.c_str()) < needed) raised.emplace_back(name, std::to_string(needed));
-    }
-    return set_parameters(place.data_dir, raised);
 }
 
 Result<void> remove_files(const std::string& directory, std::initializer_list<const char*> names) {
@@ -131,7 +119,7 @@ Result<void> prepare_start(const ServerFiles& place) {
     if (auto prepared = prepare_runtime_files(place); !prepared) return prepared;
     remove_empty_lost_and_found(place.data_dir);
     if (const auto standby = exists(place.data_dir + "/standby.signal"); standby && *standby)
-        if (auto raised = raise_settings(place); !raised) return raised;
+        if (auto raised = set_parameters(place.data_dir, limits_to_raise(place)); !raised) return raised;
     return remove_files(place.data_dir, {"promote", "promote.signal", "fallback_promote"});
 }
 
