@@ -17,7 +17,6 @@
 #include "options.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/survey.hpp"
-#include "upgrade/workers.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -43,7 +42,7 @@ Result<int> answer_upgrade_order(const std::string& config_file) {
 
 Result<void> work_on_upgrade_or_restore(const config::Config& config) {
     return backup::has_restore_record(config.state_dir) ? backup::work_on_restore(config)
-                                                        : upgrade::work_on_upgrade(config);
+                                                        : backup::work_on_upgrade(config);
 }
 
 Result<void> update_local_privileges(const config::Config& config) {

@@ -4,15 +4,48 @@
 #include "postgres/timeline_history.hpp"
 
 namespace pgcm::backup {
+namespace {
 
-Result<Archive> Archive::of(Repository& repository, const std::optional<std::uint64_t>& system_identifier) {
-    const auto all = repository.backups();
-    if (!all) return fail(all.error());
-    const auto ours = all->empty() ? *all : backups_of(*all, system_identifier.value_or(all->back().system_identifier));
-    if (ours.empty())
+// Of all systems and archives.
+Result<Backups> online_backups(Repository& repository) {
+    return repository.inventory().and_then([&](Inventory inventory) -> Result<Backups> {
+        std::erase_if(inventory.backups, [](const Backup& backup) { return backup.timeline == Timeline{}; });
+        // That call says why there is no stanza.
+        return inventory.backups.empty() ? repository.backups() : inventory.backups;
+    });
+}
+
+Backups in_archive_of(Backups backups, const Backup& one) {
+    std::erase_if(backups, [&](const Backup& backup) { return backup.archive != one.archive; });
+    return backups_of(std::move(backups), one.system_identifier);
+}
+
+}  // namespace
+
+Result<Archive> Archive::with(Repository& repository, const Backups& backups) {
+    if (backups.empty())
         return fail(ErrorCode::refused, "the repository has no backup of this cluster", "pgcm backup now");
-    return repository.wal_files(ours.back()).map([&](const ArchiveListing& listing) {
-        return Archive{repository, ours, listing};
+    return repository.wal_files(backups.back()).map([&](const ArchiveListing& listing) {
+        return Archive{repository, backups, listing};
+    });
+}
+
+Result<Archive> Archive::of(Repository& repository, std::uint64_t system_identifier) {
+    return repository.backups().and_then(
+        [&](const Backups& all) { return with(repository, backups_of(all, system_identifier)); });
+}
+
+Result<Archive> Archive::of(Repository& repository, const Backup& backup) {
+    return online_backups(repository).and_then([&](const Backups& all) {
+        return with(repository, in_archive_of(all, backup));
+    });
+}
+
+Result<Archive> Archive::at(Repository& repository, WallTime time) {
+    return online_backups(repository).and_then([&](const Backups& all) {
+        if (all.empty()) return with(repository, all);
+        const auto last = std::find_if(all.rbegin(), all.rend(), [&](const Backup& one) { return one.ended <= time; });
+        return with(repository, in_archive_of(all, last == all.rend() ? all.front() : *last));
     });
 }
 

@@ -7,8 +7,12 @@ namespace pgcm::backup {
 
 class Archive {
   public:
-    // Without an identifier, of the newest backup's system. Error: refused, if it has no backup.
-    static Result<Archive> of(Repository& repository, const std::optional<std::uint64_t>& system_identifier);
+    // The one to which that system archives now. Error: refused, if it has no backup.
+    static Result<Archive> of(Repository& repository, std::uint64_t system_identifier);
+    static Result<Archive> of(Repository& repository, const Backup& backup);
+    // Each major upgrade and each rollback begins another archive. This is the one of the last backup before that time,
+    // or else of the oldest.
+    static Result<Archive> at(Repository& repository, WallTime time);
 
     const Backups& backups() const { return backups_; }
     const ArchiveListing& listing() const { return listing_; }
@@ -23,6 +27,7 @@ class Archive {
   private:
     Archive(Repository& repository, Backups backups, ArchiveListing listing)
         : repository_(repository), backups_(std::move(backups)), listing_(std::move(listing)) {}
+    static Result<Archive> with(Repository& repository, const Backups& backups);
     Result<std::string> history(Timeline timeline) const;
 
     Repository& repository_;

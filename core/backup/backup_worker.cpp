@@ -119,11 +119,10 @@ class BackupWorker {
         if (auto surveyed = survey(); !surveyed) return surveyed;
         // After a major upgrade or its rollback, archiving fails until the repository knows the system. One that does
         // not answer is never created anew: that could be in an empty mount point.
-        if (facts_.begin()->second.backups.empty() || state_.is_archiver_failing) {
-            auto created =
-                first_repository().create(server_, own_systems(config_, state_.system_identifier)).and_then([this] {
-                    return survey();
-                });
+        const auto own = own_systems(config_, state_.system_identifier);
+        if (facts_.begin()->second.backups.empty() || state_.is_archiver_failing ||
+            (own.size() > 1 && expects_other_system())) {
+            auto created = first_repository().create(server_, own).and_then([this] { return survey(); });
             if (!created) return created;
         }
 
@@ -133,6 +132,11 @@ class BackupWorker {
             if (auto surveyed = survey(); !surveyed) return surveyed;
         }
         return defect_.empty() ? Result<void>{} : fail(defect_);
+    }
+
+    bool expects_other_system() const {
+        const auto system = first_repository().inventory().value_or(Inventory{}).system;
+        return system && system != state_.system_identifier;
     }
 
     // By the repository's number.
@@ -249,9 +253,12 @@ class BackupWorker {
                exists(node::restore_kept_marker(config_.state_dir)).value_or(true);
     }
 
+    // The same for a rollback.
+    bool is_upgrade_unfinished() const { return exists(config_.state_dir + "/upgrade.json").value_or(true); }
+
     Result<void> take_backup(int number, BackupKind kind) {
         const BackupOrder order{.is_full = kind == BackupKind::full,
-                                .keeps_old = is_restore_unfinished(),
+                                .keeps_old = is_restore_unfinished() || is_upgrade_unfinished(),
                                 .lineage = facts_.at(number).lineage,
                                 .writers = addresses_of(config_)};
         const auto began = cluster_.clock().now();

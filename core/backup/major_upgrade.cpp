@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "backup/backup_worker.hpp"
 #include "bootstrap/programs.hpp"
 #include "upgrade/node_check.hpp"
 #include "upgrade/programs.hpp"
@@ -19,10 +20,10 @@ std::string upgraded_systems_path(const config::Config& config) {
     return config.state_dir + "/upgraded-systems";
 }
 
-// The identifier is the file's first field. pg_controldata cannot read it once `pg_upgrade --link` has renamed the
+// The identifier is the file's first field. pg_controldata cannot read it once an upgrade by links has renamed the
 // file.
 std::optional<std::uint64_t> system_of(const upgrade::Copy& copy) {
-    for (const auto* name : {"/global/pg_control", "/global/pg_control.old"}) {
+    for (const auto* name : {"/global/pg_control", "/global/pg_control.old", "/global/pg_control.spent"}) {
         const auto bytes = read_file(copy.paths.data_dir + name).value_or("").value_or("");
         std::uint64_t identifier = 0;
         if (bytes.size() < sizeof identifier) continue;
@@ -93,12 +94,22 @@ Systems own_systems(const config::Config& config, std::uint64_t present) {
     return systems.contains(present) ? systems : Systems{present};
 }
 
+Result<void> store_own_systems(const config::Config& config, const Systems& systems) {
+    if (systems == stored_systems(config)) return {};
+    return write_file(upgraded_systems_path(config), fmt::format("{}\n", fmt::join(systems, "\n")));
+}
+
+Result<void> work_on_upgrade(const config::Config& config) {
+    // A rollback may remove the new copy.
+    (void)store_own_systems(config, upgraded_systems(config));
+    auto done = upgrade::work_on_upgrade(config);
+    if (!done || read_applied(config.state_dir).value_or(StoredSettings{}).settings.is_off()) return done;
+    return wake_backup_worker(config.state_dir);
+}
+
 Result<std::string> execute_upgrade_order(const config::Config& config, const std::string& order) {
     // The order may remove a copy, and with it the proof of ancestry, before the repository has learned of the upgrade.
-    if (const auto systems = upgraded_systems(config); systems != stored_systems(config))
-        if (auto stored = write_file(upgraded_systems_path(config), fmt::format("{}\n", fmt::join(systems, "\n")));
-            !stored)
-            return fail(stored.error());
+    if (auto stored = store_own_systems(config, upgraded_systems(config)); !stored) return fail(stored.error());
 
     auto answer = upgrade::execute_order(config, order);
     if (!answer || nlohmann::json::parse(order).at("order").get<std::string>() != name_of(upgrade::Order::check))

@@ -5,9 +5,11 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "backup/archive.hpp"
 #include "backup/carry_over.hpp"
 #include "backup/commands.hpp"
 #include "backup/inspection.hpp"
+#include "backup/major_upgrade.hpp"
 #include "backup/side_copy.hpp"
 #include "backup/takeover.hpp"
 #include "bootstrap/programs.hpp"
@@ -67,13 +69,13 @@ Result<void> reset_host_settings(const std::string& data_dir, const bootstrap::H
 }
 
 // Returns the draft of the plan and the notes on the repository, as JSON.
-Result<std::string> draft_and_notes(Repository& repository, const RepositoryRequest& request, const Target& target,
-                                    const std::string& work_dir) {
+Result<std::string> draft_and_notes(Repository& repository, const Settings& settings, const Target& target,
+                                    bool asks_servers, const std::string& work_dir) {
     const auto draft = plan_without_server(repository, target);
     if (!draft) return fail(draft.error());
-    if (!request.takes_over)
+    if (asks_servers)
         if (auto down = last_writers(repository).and_then(check_servers_are_down); !down) return fail(down.error());
-    return inspect_repositories(request.settings, {}, work_dir).map([&](const Inspection& inspection) {
+    return inspect_repositories(settings, {}, work_dir).map([&](const Inspection& inspection) {
         return json_text({{"plan", *draft}, {"inspection", inspection}});
     });
 }
@@ -89,6 +91,9 @@ Result<std::string> restore_and_promote(Repository& repository, const NewData& d
                                         const bootstrap::HostServer& server) {
     const auto before = repository.wal_files(data.draft.backup);
     if (!before) return fail(before.error());
+    // Another one, if the target is before a major upgrade.
+    const auto newest = Archive::at(repository, WallTime::max());
+    if (!newest) return fail(newest.error());
     auto addresses = last_writers(repository);
     if (!addresses) return fail(addresses.error());
     const auto plan =
@@ -110,7 +115,7 @@ Result<std::string> restore_and_promote(Repository& repository, const NewData& d
         return fail("the copy got the timeline " + to_string(timeline) + ", which is in use",
                     "check the repository, and retry");
     if (!data.takes_over)
-        if (auto free = check_is_abandoned(repository, plan->backup, *before, *addresses); !free)
+        if (auto free = check_is_abandoned(repository, newest->backups().back(), newest->listing(), *addresses); !free)
             return fail(free.error());
 
     const Departure departure{SystemClock{}.wall(), plan->newest, Departure::Kind::new_cluster};
@@ -138,15 +143,27 @@ Result<std::string> replace_data(Repository& repository, const NewData& data, co
         .and_then([&] { return reached; });
 }
 
+// The stanza takes only the WAL of its newest system. A backup in it proves that an earlier one is of the same cluster.
+Result<void> link_to_stanza(const config::Config& config, const Settings& settings, const Backup& restored) {
+    const auto inventory = open_repository(settings, backup_dir_of(config)).and_then([](const auto& opened) {
+        return opened->inventory();
+    });
+    if (!inventory) return fail(inventory.error());
+    if (!inventory->system || inventory->system == restored.system_identifier) return {};
+    return store_own_systems(config, {restored.system_identifier, *inventory->system});
+}
+
 }  // namespace
 
 Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap::SetUpRequest request,
                                           const RepositoryRequest& repository, const Target& target,
                                           const commands::Agree& announce) {
     auto settings = repository.settings;
+    // On a node, init has the clearer refusal. The servers are asked again after the recovery.
+    const bool asks_servers = !repository.takes_over && !exists(request.config_file).value_or(false);
     const auto found = as_owner(bootstrap::HostServer{}.owner, [&] {
         return with_repository(settings, [&](Repository& opened, const std::string& work_dir) {
-            return draft_and_notes(opened, repository, target, work_dir);
+            return draft_and_notes(opened, settings, target, asks_servers, work_dir);
         });
     });
     if (!found) return fail(found.error());
@@ -174,7 +191,8 @@ Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap:
     };
     source.continue_archive = [&](const bootstrap::HostServer& server, const config::Config& config) {
         return as_owner(server.owner, [&] {
-            return store_in_cluster(config, settings)
+            return link_to_stanza(config, settings, plan.backup)
+                .and_then([&] { return store_in_cluster(config, settings); })
                 .and_then([&](const StoredSettings& stored) { return apply(config, stored); })
                 .map([&] { return describe(settings); });
         });

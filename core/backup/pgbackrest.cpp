@@ -160,7 +160,8 @@ class PgBackRest final : public Repository {
         });
     }
 
-    // A damaged backup, or one of another branch, does not take the place of one that restores this cluster.
+    // A backup that is damaged, of another branch, or of an upgrade that was rolled back does not take the place of one
+    // that restores this cluster.
     Result<void> expire(const Inventory& inventory, const Lineage& lineage, const Watch& watch) const {
         const auto retention = retention_of(settings_, number_);
         if (!retention.expires()) return {};
@@ -175,7 +176,10 @@ class PgBackRest final : public Repository {
                 return fail(fmt::format(
                     "nothing expires until you remove the backup {}, which another cluster has taken", backup.label));
 
-        const auto counts = [&](const Backup& backup) { return !backup.is_damaged && !is_of_other_branch(backup); };
+        const auto counts = [&](const Backup& backup) {
+            return !backup.is_damaged && !is_of_other_branch(backup) &&
+                   backup.version <= inventory.backups.back().version;
+        };
         std::vector<std::string> words{"expire"};
         for (auto option : retention_options(settings_, number_)) {
             constexpr int largest_count = 9'999'999;

@@ -62,6 +62,16 @@ Result<void> find_point(const Archive& archive, const std::vector<Timeline>& tim
                 "check its name, which is case-sensitive");
 }
 
+Result<void> check_is_in_archive(Repository& repository, const Archive& archive, const Target& target) {
+    if (!target.time || *target.time >= archive.backups().front().ended) return {};
+    const auto former = Archive::at(repository, *target.time);
+    if (!former || *target.time < former->backups().front().ended) return {};
+    return fail(
+        ErrorCode::refused, describe(target) + " is before the first backup since a major upgrade or its rollback",
+        fmt::format("with PostgreSQL {} installed, use `pgcm backup drill --keep --dir` or `pgcm init --restore`",
+                    former->backups().front().version));
+}
+
 // All that the names of the archive's files show. `asked` is the target as the operator gave it.
 Result<WalRange> check_draft(const Archive& archive, const RestorePlan& draft, const Target& asked) {
     if (!asked.timeline)
@@ -103,6 +113,7 @@ Result<RestorePlan> plan_restore(const config::Config& config, Repository& repos
         return fail(ErrorCode::refused, describe(target) + " is in the future", "a time without a zone is in UTC");
     const auto archive = Archive::of(repository, state->system_identifier);
     if (!archive) return fail(archive.error());
+    if (auto same = check_is_in_archive(repository, *archive, target); !same) return fail(same.error());
     const auto timelines = archive->timelines(current, target);
     if (!timelines) return fail(timelines.error());
 
@@ -130,7 +141,7 @@ Result<RestorePlan> plan_without_server(Repository& repository, const Target& ta
     if (!target.point.empty())
         return fail(ErrorCode::usage, "a restore point can be found only on a node of the cluster",
                     "give its time or its LSN");
-    const auto archive = Archive::of(repository, std::nullopt);
+    const auto archive = Archive::at(repository, target.time.value_or(WallTime::max()));
     if (!archive) return fail(archive.error());
     const auto timelines = archive->timelines(archive->newest_timeline(), target);
     if (!timelines) return fail(timelines.error());
@@ -142,7 +153,12 @@ Result<RestorePlan> plan_without_server(Repository& repository, const Target& ta
 
     const auto inventory = repository.inventory();
     if (!inventory) return fail(inventory.error());
-    if (target.is_open_ended() && inventory->system && inventory->system != draft->backup.system_identifier) {
+    const auto present = repository.backups();
+    if (!present) return fail(present.error());
+    const auto system = inventory->system.value_or(draft->backup.system_identifier);
+    const bool is_of_present_archive =
+        std::ranges::count(backups_of(*present, system), draft->backup.label, &Backup::label) > 0;
+    if (target.is_open_ended() && !is_of_present_archive) {
         draft->shortfall = "the cluster has changed its major version since its last backup";
         if (!target.accepts_partial)
             return fail(ErrorCode::refused, draft->shortfall, "--partial restores the data from before that");
@@ -158,7 +174,7 @@ Result<RestorePlan> complete_plan(Repository& repository, RestorePlan draft, con
     draft.backup.segment_bytes = control->wal_segment_bytes.value_or(0);
     if (draft.backup.segment_bytes == 0)
         return fail("pg_control of the backup " + draft.backup.label + " has no segment size");
-    const auto archive = Archive::of(repository, draft.backup.system_identifier);
+    const auto archive = Archive::of(repository, draft.backup);
     if (!archive) return fail(archive.error());
     const auto range = check_draft(*archive, draft, target);
     if (!range) return fail(range.error());

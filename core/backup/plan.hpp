@@ -19,7 +19,7 @@ struct RestorePlan {
 // cannot be reached.
 Result<RestorePlan> plan_restore(const config::Config& config, Repository& repository, const Target& target,
                                  Timeline current, const std::string& last_archived = {});
-// For the newest system of the repository. It is a draft, because WAL can be fetched only for a data directory.
+// For the system of the target's time. It is a draft, because WAL can be fetched only for a data directory.
 Result<RestorePlan> plan_without_server(Repository& repository, const Target& target);
 // Completes that draft for the same target, once its backup is restored in `copy`. `is_shared_host`: other servers may
 // have their tablespaces here.

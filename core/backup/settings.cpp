@@ -126,8 +126,8 @@ std::string describe(const Settings& settings, int repository) {
     std::string place;
     for (const auto* name :
          {"type", "host", "sftp-host", "s3-endpoint", "s3-bucket", "gcs-bucket", "azure-container", "path"})
-        if (const auto value = settings.value_of(option_name(repository, name)); !value.empty())
-            place += (place.empty() ? "" : ":") + value;
+        if (const auto value = settings.value_of(option_name(repository, name)); !value.empty() && value != "posix")
+            place += (place.empty() ? "" : ":") + without_trailing_slash(value);
     return fmt::format("the stanza {} in {}", settings.stanza, place);
 }
 
