@@ -126,7 +126,7 @@ class Limits(OneNode):
         self.pgcm(self.primary, "backup", "drill").expect(0)
 
         def assert_can_commit(node, output):
-            self.assertIn("pg_prepared_xacts has 1", output.expect(0).out)
+            self.assertIn("pg_prepared_xacts has 1", output.expect(0).out + output.err)
             node.sql("COMMIT PREPARED 'x'")
             self.assertEqual(self.notes_on(node), ["first", "prepared", "second"])
         assert_can_commit(self.primary, self.restore("--to", target))
