@@ -120,19 +120,26 @@ class BackupWorker {
         // After a major upgrade or its rollback, archiving fails until the repository knows the system. One that does
         // not answer is never created anew: that could be in an empty mount point.
         const auto own = own_systems(config_, state_.system_identifier);
-        if (facts_.begin()->second.backups.empty() || state_.is_archiver_failing ||
-            (own.size() > 1 && expects_other_system())) {
+        const bool was_upgraded = own.size() > 1;
+        const bool is_stanza_outdated = was_upgraded && expects_other_system();
+        if (has_no_backup() || state_.is_archiver_failing || is_stanza_outdated) {
             auto created = first_repository().create(server_, own).and_then([this] { return survey(); });
             if (!created) return created;
         }
+        // After three failures the archiver sleeps for a minute, unless it gets a signal.
+        if (is_stanza_outdated) (void)query_row(server_, "SELECT pg_reload_conf()");
 
         if (const auto due = due_backups(request); !due.empty()) {
             take_backups(due, request);
             if (const auto state = read_server_state(server_)) state_ = *state;
             if (auto surveyed = survey(); !surveyed) return surveyed;
         }
+        if (was_upgraded && has_no_backup() && settings_.every == 0ms)
+            return fail("there is no backup since the major upgrade, and none is scheduled");
         return defect_.empty() ? Result<void>{} : fail(defect_);
     }
+
+    bool has_no_backup() const { return facts_.begin()->second.backups.empty(); }
 
     bool expects_other_system() const {
         const auto system = first_repository().inventory().value_or(Inventory{}).system;

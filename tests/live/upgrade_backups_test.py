@@ -50,6 +50,14 @@ class Upgrades(OneNode):
         self.back_up("--full").expect(0)
         self.assertEqual(self.versions(), [15, 15])
 
+    def test_without_a_schedule_the_missing_backup_is_reported(self):
+        self.set_up_backups("--every", "off")
+        self.pgcm(self.primary, "upgrade", "--yes", "--to", "17", "--bin-dir", bin_dir(17)).expect(0)
+        until("the alert", lambda: "no backup since the major upgrade" in str(self.cluster.status()["alerts"]))
+        self.back_up().expect(0)
+        self.cluster.healthy()
+        self.assertEqual(self.versions()[-1], 17)
+
     def test_a_new_cluster_from_before_the_upgrade(self):
         target = self.back_up_and_upgrade()
         self.upgrade("--finish")
