@@ -211,6 +211,7 @@ class RestoreCommand {
         record.coordinator = nodes_.front();
         record.participants.assign(nodes_.begin() + 1, nodes_.end());
         record.term = (recoveries + 1) * failover::recovery_term_step;
+        if (failover::is_single_server(view, policy.members.term)) record.term += failover::single_restore_offset;
         record.plan = plan;
         record.incoming = incoming;
         record.outgoing = std::string{server::kept_copy_prefix} + file_stamp(view.taken_at);

@@ -124,7 +124,7 @@ class Assessment {
             return accepts_as(Role::standby, node) && !other_system(node, system_);
         });
         // A single server is what `pgcm init` makes. After a recovery it is what is left.
-        const bool is_single = view_.nodes.size() == 1 && !recovered_between(0, policy_.members.term);
+        const bool is_single = is_single_server(view_, policy_.members.term);
         if (!any) raise(AlertCode::no_standby, is_single ? Severity::notice : Severity::warning);
     }
 

@@ -57,19 +57,6 @@ class BackedUp(Restoring, DefaultCluster):
         self.cluster.start_agents(node)
         return self.cluster.healthy(120)
 
-    def settle(self):
-        """As after `pgcm recover`, a restored server without a standby has a warning."""
-        if self.size > 1:
-            return super().settle()
-        until("the worker ends", lambda: not (self.primary.state / "restore.json").exists(), 240)
-
-        def has_no_other_problem():
-            status = self.cluster.pgcm(self.primary, "status", "--json").json
-            problems = {alert["code"] for alert in status["alerts"] if alert["severity"] != "notice"}
-            return status["primary"] == "p1" and problems <= {"no_standby"}
-        until("it serves", has_no_other_problem)
-        return self.primary
-
     def ask_drill(self, output, sql):
         """By the command that `backup drill --keep` has printed."""
         psql = shlex.split(json.loads(output.expect(0).out)["steps"][-1]["detail"])

@@ -15,6 +15,15 @@ constexpr bool recovered_between(Term earlier, Term later) {
     return later / recovery_term_step > earlier / recovery_term_step;
 }
 
+// A restore takes the term of a recovery too. That of a single server adds this, to show that no node was lost.
+inline constexpr Term single_restore_offset = recovery_term_step / 2;
+
+// Whether the cluster has one node by choice, and not because a recovery has left only that.
+inline bool is_single_server(const View& view, Term membership_term) {
+    const bool was_restored_alone = membership_term % recovery_term_step >= single_restore_offset;
+    return view.nodes.size() == 1 && (was_restored_alone || !recovered_between(0, membership_term));
+}
+
 enum class RecoveryObstacle {
     // These may end without the operator.
     local_down,

@@ -157,6 +157,8 @@ TEST_F(EvidenceAlerts, ALoneServerIsAWarningOnlyAfterARecovery) {
     EXPECT_EQ(no_standby(), (Alert{AlertCode::no_standby, Severity::notice, {}, {}, "sales"}));
     policy.members.term = recovery_term_step;
     EXPECT_EQ(no_standby().value().severity, Severity::warning);
+    policy.members.term += single_restore_offset;
+    EXPECT_EQ(no_standby().value().severity, Severity::notice);
 }
 
 TEST_F(EvidenceAlerts, WeakDurabilityWithoutStrict) {
