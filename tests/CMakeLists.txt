@@ -33,6 +33,40 @@ function(pgcm_gtest_program name)
     add_dependencies(tests_default ${name})
 endfunction()
 
+# These try thousands of documents or states.
+set(optimized unit/output/document_broken_test.cpp unit/failover/members_search_test.cpp)
+set_source_files_properties(${optimized} PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
+
+# In a unity build, replaces the test files in the list `variable` by files that join 25 of them each.
+function(pgcm_join_tests module variable)
+    if(NOT "$CACHE{CMAKE_UNITY_BUILD}" OR WIN32)
+        return()
+    endif()
+    set(sources ${${variable}})
+    set(joinable "")
+    foreach(source IN LISTS ${variable})
+        get_source_file_property(own_options ${source} COMPILE_OPTIONS)
+        if(source MATCHES "_test\\.cpp$" AND NOT own_options)
+            list(APPEND joinable ${source})
+            list(REMOVE_ITEM sources ${source})
+        endif()
+    endforeach()
+
+    while(joinable)
+        list(SUBLIST joinable 0 25 batch)
+        list(REMOVE_ITEM joinable ${batch})
+        list(LENGTH sources number)
+        set(joined ${CMAKE_CURRENT_BINARY_DIR}/joined/${module}_${number}.cpp)
+        string(REPLACE ${PROJECT_SOURCE_DIR}/ "" names "${batch}")
+        add_custom_command(OUTPUT ${joined} DEPENDS ${batch} join_sources.cmake VERBATIM
+            COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} "-DSOURCES=${names}" -DOUT=${joined}
+                -P ${CMAKE_CURRENT_SOURCE_DIR}/join_sources.cmake)
+        set_source_files_properties(${joined} PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/unit/${module})
+        list(APPEND sources ${joined})
+    endwhile()
+    set(${variable} ${sources} PARENT_SCOPE)
+endfunction()
+
 # tests/unit mirrors core: one program a room.
 file(GLOB rooms RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/*)
 foreach(room ${rooms})
@@ -44,15 +78,12 @@ foreach(room ${rooms})
         list(FILTER sources EXCLUDE REGEX patroni_import_test)
     endif()
     if(sources)
+        pgcm_join_tests(${room} sources)
         pgcm_gtest_program(unit_${room} ${sources})
         target_link_libraries(unit_${room} PRIVATE pgcm_${room})
         pgcm_test(unit_${room} GROUP default QUICK TIMEOUT 900 COMMAND unit_${room})
     endif()
 endforeach()
-
-# These try thousands of documents or states.
-set_source_files_properties(unit/output/document_broken_test.cpp unit/failover/members_search_test.cpp PROPERTIES
-    COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
 
 # Rejoins take longer than all the rest of their room, and those that are killed at each of their steps as long again.
 set_tests_properties(unit_server PROPERTIES ENVIRONMENT GTEST_FILTER=-KilledTest.*:RejoinTest.*)

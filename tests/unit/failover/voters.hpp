@@ -6,15 +6,11 @@
 #include <map>
 
 #include "failover/quorum_lease.hpp"
+#include "seat.hpp"
 
 namespace pgcm::failover {
 
-inline constexpr BootTime start{1h};
 inline constexpr milliseconds ttl = 10s;
-
-inline NodeName called(std::string_view text) {
-    return NodeName::make(text).value();
-}
 
 inline Policy three(std::string_view self = "a") {
     Policy policy;

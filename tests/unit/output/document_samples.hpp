@@ -3,14 +3,13 @@
 #include <limits>
 
 #include "output/json_fields.hpp"
+#include "samples.hpp"
 
 namespace pgcm::output {
 
 constexpr BootTime base = document_at;
 
-inline NodeName name(std::string_view text) {
-    return NodeName::make(text).value();
-}
+using samples::name;
 
 inline Observation full_primary() {
     Observation node;
