@@ -51,7 +51,7 @@ class DebianNode(Node):
         self.address = f"{NETWORK}.{number}"
         space = f"{cluster.network}-{name}"
         super().__init__(name, {"port": 5432, "socket": "", "http": "127.0.0.1:9889", "netns": space, "host": self.address}, cluster)
-        self.machine = Host(name, self.address, cluster.network, self.dir, cluster.mounts, cluster.overlays)
+        self.machine = Host(name, self.address, cluster.network, self.dir, cluster.mounts, cluster.overlays, cluster.loop_disks)
         root = self.machine.root
         self.root, self.socket = root, str(root / "run/postgresql")
         self.data, self.conf = root / "var/lib/postgresql" / MAIN, root / "etc/postgresql" / MAIN
@@ -133,7 +133,8 @@ class DebianCluster(Cluster):
     primary_conninfo names a `passfile`, or has the password itself, as pg_basebackup -R writes it for who was asked for it."""
 
     def __init__(self, nodes=3, sync=True, toml=None, sets=None, lease=False, adopted=True, checkout=False, sets_of=None,
-                 passfile=False, partitionable=True, bare=False, mounts=()):
+                 passfile=False, partitionable=True, bare=False, mounts=(), loop_disks=False):
+        self.loop_disks, self.power_cuts = loop_disks, 0
         self.base = Path(tempfile.mkdtemp(prefix="pgcm-live-"))
         self.base.chmod(0o755)
         self.dir, self.network = self.base / "cluster", f"pgcm{secrets.token_hex(2)}"
@@ -205,6 +206,20 @@ class DebianCluster(Cluster):
             node.shell(f"echo 'host postgres client {NETWORK}.254/32 scram-sha-256' >>/etc/postgresql/{MAIN}/pg_hba.conf").expect(0)
             node.sql("SELECT pg_reload_conf()")
         return self.healthy()
+
+    def sync_disks(self):
+        """For the files that the test itself has written."""
+        for node in self:
+            node.machine.sync()
+
+    def cut_power(self):
+        """Of all hosts at once. Every second one gets its journals flushed, and the others at the next cut."""
+        assert self.loop_disks
+        for node in self:
+            node.machine.freeze()
+        self.power_cuts += 1
+        for number, node in enumerate(self, self.power_cuts):
+            node.machine.power_off(flushes_journal=number % 2 == 0)
 
     def put_settings(self, node, name, sets):
         """As a file of conf.d; nothing reads it yet."""
@@ -307,7 +322,7 @@ class DebianCluster(Cluster):
             if node.agent is not None:
                 node.agent.kill()
                 node.agent.wait()
-            node.machine.power_off()
+            node.machine.remove()
         spaces = [path.name for path in Path("/run/netns").glob(f"{self.network}-*")]
         for space in spaces:
             run("ip", "netns", "delete", space).expect(0)

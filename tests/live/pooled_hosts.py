@@ -11,9 +11,9 @@ POOLER_ADDRESS = f"{NETWORK}.50"
 
 
 class PooledHosts(DebianCluster):
-    def __init__(self):
+    def __init__(self, loop_disks=False):
         self.pooler = None
-        super().__init__(bare=True, mounts=[f"--bind-ro={place()}"])
+        super().__init__(bare=True, mounts=[f"--bind-ro={place()}"], loop_disks=loop_disks)
         primary = self.init_and_join()
         create_application(primary)
         self.pgcm_as_root("hba", "add", f"'host all all {POOLER_ADDRESS}/32 scram-sha-256'", "--yes")

@@ -19,7 +19,7 @@ from writer import Writer
 def operation_of(node):
     """Also while its host is off, or boots."""
     try:
-        return json.loads(json.loads((node.machine.disk / "var/lib/pgcm/restore.json").read_text())["operation"])
+        return json.loads(json.loads(node.machine.stored("var/lib/pgcm/restore.json").read_text())["operation"])
     except FileNotFoundError:
         return None
 
@@ -43,9 +43,12 @@ def freeze_worker_in(node, task):
 
 
 class Hosts(Restoring, Scenario):
+    loop_disks = False
+
     def make_cluster(self):
-        self.cluster = cluster = DebianCluster(bare=True)
+        self.cluster = cluster = DebianCluster(bare=True, loop_disks=self.loop_disks)
         cluster.init_and_join()
+        cluster.sync_disks()
         cluster["p1"].shell("install -d -o postgres /srv/backup").expect(0)
         self.pgcm(cluster["p1"], "backup", "setup", "--yes", "--repository", "/srv/backup").expect(0)
         cluster.healthy()
@@ -118,6 +121,8 @@ class Failovers(Hosts):
 
 
 class PowerLoss(Hosts):
+    loop_disks = True
+
     def lose_power_in(self, words, *tasks):
         coordinator = self.cluster.primary()
         with ThreadPoolExecutor(1) as watcher:
@@ -125,8 +130,7 @@ class PowerLoss(Hosts):
             coordinator.shell(shlex.join(["systemd-run", "--quiet", "pgcm", "restore", "--yes", *words])).expect(0)
             for task, following in zip(tasks, (*tasks[1:], None)):
                 self.assertEqual(frozen.result(), "running", task)
-                for node in self.cluster:
-                    node.machine.power_off()
+                self.cluster.cut_power()
                 if following:
                     frozen = watcher.submit(freeze_worker_in, coordinator, following)
                 for node in sorted(self.cluster, key=lambda node: node is coordinator):

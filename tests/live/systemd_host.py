@@ -1,7 +1,7 @@
 """A Debian host for tests: a container with systemd as pid 1, its own disk and a link to a bridge. Needs root.
 
-Every boot has a new network stack and a new uptime. Unlike real hosts, all share one kernel and one wall clock, and
-writes without fsync survive a power loss.
+Every boot has a new network stack and a new uptime. Unlike real hosts, all share one kernel and one wall clock.
+Writes without fsync survive a power loss, unless the host has loop disks.
 """
 import os
 import signal
@@ -11,17 +11,20 @@ import uuid
 from pathlib import Path
 
 from host_image import image
+from loop_disk import LoopDisk
 from processes import run
 from waiting import PATIENCE, until
 
 REBOOT_REQUESTED = 133  # exit status of systemd-nspawn
 SHUTDOWN_SECONDS = 180
+# An fsync commits the whole journal, so on one file system the server's would hide those that pgcm lacks.
+VOLUMES = {"data": "var/lib/postgresql", "state": "var/lib/pgcm"}
 
 # The host sees only cgroup v2, as Debian 12 does, even if this machine also has v1.
 BOOT = """
-folder=$1 image=$2 hierarchy=$3
-shift 3
-mount -t overlay overlay -o "lowerdir=$image,upperdir=$folder/disk,workdir=$folder/work" "$folder/mount"
+folder=$1 image=$2 hierarchy=$3 disk=$4
+shift 4
+mount -t overlay overlay -o "lowerdir=$image,upperdir=$disk,workdir=${disk%/*}/work" "$folder/mount"
 [ "$hierarchy" = /sys/fs/cgroup ] || mount --bind "$hierarchy" /sys/fs/cgroup
 mount --mkdir -t tmpfs tmpfs /run/systemd
 export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
@@ -44,17 +47,20 @@ class Host:
     `mounts` are options of systemd-nspawn. `overlays` are folders of this machine of which the host has a private copy.
     """
 
-    def __init__(self, name, address, network, folder, mounts=(), overlays=()):
+    def __init__(self, name, address, network, folder, mounts=(), overlays=(), loop_disks=False):
         self.name, self.address, self.folder, self.mounts = name, address, folder, list(mounts)
         self.netns, self.lan = f"{network}-{name}", f"{network}-outside"
         self.hierarchy = Path(run("findmnt", "-nf", "-t", "cgroup2", "-o", "TARGET").expect(0).out.strip())
-        self.cgroup = self.hierarchy / self.netns
+        self.cgroup = Path(os.environ.get("PGCM_TEST_CGROUP", self.hierarchy)) / self.netns
         self.disk = folder / "disk"  # the files that differ from the image; readable while the host is off
         self.root = folder / "root"  # all its files, while it is on
         self.console = folder / "console.log"
         self.container = self.pid = None
+        self.loop_disks = {}
+        if loop_disks:
+            self._create_loop_disks()
 
-        for path in (self.disk / "etc/network", folder / "work", folder / "mount"):
+        for path in (self.disk / "etc/network", self.disk.with_name("work"), folder / "mount"):
             path.mkdir(parents=True)
         for number, path in enumerate(overlays):
             changes = folder / f"overlay{number}"
@@ -64,6 +70,33 @@ class Host:
         (self.disk / "etc/hostname").write_text(f"{name}\n")
         (self.disk / "etc/machine-id").write_text(f"{uuid.uuid4().hex}\n")
         (self.disk / "etc/network/interfaces").write_text(INTERFACES.format(address))
+
+    # --- disks
+
+    def _create_loop_disks(self):
+        for name in ("system", *VOLUMES):
+            self.loop_disks[name] = LoopDisk(self.folder / f"{name}.ext4", self.folder / f"{name}-disk", "8G")
+        self.disk = self.loop_disks["system"].point / "disk"
+        owner = (image() / VOLUMES["data"]).stat()
+        for name, path in VOLUMES.items():
+            os.chown(self.loop_disks[name].point, owner.st_uid, owner.st_gid)
+            self.mounts.append(f"--bind={self.loop_disks[name].point}:/{path}")
+
+    def stored(self, path):
+        """Where a file is that the host has written, also while it is off. `path` is relative to its root."""
+        for name, volume in VOLUMES.items():
+            if self.loop_disks and Path(path).is_relative_to(volume):
+                return self.loop_disks[name].point / Path(path).relative_to(volume)
+        return self.disk / path
+
+    def sync(self):
+        for disk in self.loop_disks.values():
+            run("sync", "--file-system", disk.point).expect(0)
+
+    def remove(self):
+        self._end()
+        while self.loop_disks:
+            self.loop_disks.popitem()[1].unmount()
 
     # --- power
 
@@ -77,7 +110,7 @@ class Host:
         # The extra pid namespace ends the host even if the test is killed.
         command = [*_in_cgroup(self.cgroup), "setpriv", "--pdeathsig=KILL", "nsenter", f"--net=/run/netns/{self.netns}",
                    "unshare", "--pid", "--kill-child", "--mount-proc", "--time", f"--monotonic=-{uptime}",
-                   f"--boottime=-{uptime}", "sh", "-ec", BOOT, "-", self.folder, lower, self.hierarchy,
+                   f"--boottime=-{uptime}", "sh", "-ec", BOOT, "-", self.folder, lower, self.hierarchy, self.disk,
                    f"--machine={self.name}", f"--network-namespace-path=/run/netns/{self.netns}", *self.mounts]
         with open(self.console, "ab") as console:
             self.container = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=console, stderr=console,
@@ -91,15 +124,31 @@ class Host:
         """`systemctl reboot`. Returns when the host is down; it stays down until boot()."""
         self.shell('[ "$(systemd-detect-virt --container)" = systemd-nspawn ] && systemctl --no-block reboot')
         status = self.container.wait(SHUTDOWN_SECONDS)
-        self.power_off()
+        self._end()
         assert status == REBOOT_REQUESTED, f"{self.name} ended with {status} instead of rebooting"
 
     def cut_link(self):
         """Silently, until the next boot."""
         run("ip", "-n", self.lan, "link", "set", self.name, "nomaster").expect(0)
 
-    def power_off(self):
+    def freeze(self):
+        """Stops all its processes, until power_off()."""
+        (self.cgroup / "cgroup.freeze").write_text("1")
+        until(f"{self.name} is frozen", lambda: "frozen 1" in (self.cgroup / "cgroup.events").read_text())
+
+    def power_off(self, flushes_journal=False):
         """No packet leaves and no process is warned, so the peers keep half-open connections."""
+        disks = list(self.loop_disks.values()) if self.container is not None else []
+        if disks:
+            self.freeze()
+        # Before the processes end, because unmounting the overlay syncs the disk below it.
+        for disk in disks:
+            disk.shut_down(flushes_journal)
+        self._end()
+        for disk in disks:
+            disk.remount()
+
+    def _end(self):
         run("ip", "-n", self.lan, "link", "delete", self.name)
         if self.container is not None:
             self.container.send_signal(signal.SIGKILL)

@@ -23,7 +23,7 @@ CREATE INDEX ON items (name);
 def operation_of(node):
     """Also while its host is off, or boots."""
     try:
-        return json.loads((node.machine.disk / "var/lib/pgcm/upgrade.json").read_text())["operation"]
+        return json.loads(node.machine.stored("var/lib/pgcm/upgrade.json").read_text())["operation"]
     except FileNotFoundError:
         return {"id": None}
 
@@ -57,9 +57,10 @@ def freeze_worker_in(node, name, earlier_id):
 
 class PowerLoss(Scenario):
     def make_cluster(self):
-        cluster = PooledHosts()
+        cluster = PooledHosts(loop_disks=True)
         cluster.install_server(17)
         cluster.primary().sql(SCHEMA, 20)
+        cluster.sync_disks()
         return cluster
 
     def settle(self):
@@ -102,8 +103,7 @@ class PowerLoss(Scenario):
             coordinator.shell(f"systemd-run --quiet pgcm {command}").expect(0)
             for step, following in zip(steps, (*steps[1:], None)):
                 self.assertEqual(frozen.result(), "running", step)
-                for node in self.cluster:
-                    node.machine.power_off()
+                self.cluster.cut_power()
                 if following:
                     frozen = watcher.submit(freeze_worker_in, coordinator, following, earlier_id)
                 for node in sorted(self.cluster, key=lambda node: node is coordinator):
@@ -150,4 +150,4 @@ class PowerLoss(Scenario):
 
 
 if __name__ == "__main__":
-    main()
+    main(1500)
