@@ -1,4 +1,5 @@
 """What the binary tells of itself, and where the texts are that have to agree with it."""
+import functools
 import os
 import pathlib
 import re
@@ -46,6 +47,7 @@ def section(text, title):
     return found.group(1) if found else ""
 
 
+@functools.cache
 def help_of(*command):
     return output(PGCM, *command, "--help")
 

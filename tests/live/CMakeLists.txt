@@ -1,4 +1,4 @@
-# Real clusters: one ctest a file, two at a time (lanes.json).
+# Real clusters: tests/runner runs each class of a test in namespaces of its own.
 set(live ${CMAKE_CURRENT_SOURCE_DIR})
 
 add_subdirectory(mortal)
@@ -7,8 +7,8 @@ add_dependencies(tests_planned mortal_pgcm)
 
 # pgcm_live_test(NAME GROUP group COMMAND word... [NEEDS need...])
 function(pgcm_live_test name)
-    pgcm_test(live_${name} COMMAND ${live}/in_lane TIMEOUT 900 ${ARGN}
-        PROPERTIES RESOURCE_GROUPS lane:1 ENVIRONMENT PGCM_MORTAL_PGCM=$<TARGET_FILE:mortal_pgcm>)
+    pgcm_test(live_${name} LABELS cluster TIMEOUT 900 ${ARGN}
+        PROPERTIES ENVIRONMENT PGCM_MORTAL_PGCM=$<TARGET_FILE:mortal_pgcm>)
 endfunction()
 
 # pgcm_live_files(GROUP NAME... [NEEDS need...]): one test for each NAME_test.py.
@@ -20,44 +20,35 @@ function(pgcm_live_files group)
 endfunction()
 
 pgcm_live_files(default quickstart defaults bootstrap_schema)
-set_tests_properties(live_quickstart PROPERTIES RUN_SERIAL TRUE)  # it builds pgcm
 
-set(production applications bootstrap guarantee readiness second_primary settings site_settings smart_shutdown
+pgcm_live_files(production applications bootstrap guarantee readiness second_primary settings site_settings smart_shutdown
     switchover_cascade switchover_outage untrusted_role)
-pgcm_live_files(production ${production})
 pgcm_live_files(production state_directory without_systemd NEEDS root)
 
-set(wal blocked_replay forked_segment slot_names slow_rejoin stale_walsender standby_start wal_consumers)
-pgcm_live_files(wal ${wal})
+pgcm_live_files(wal blocked_replay forked_segment slot_names slow_rejoin stale_walsender standby_start)
+# Its other class needs a newer server, and is in the group versions.
+pgcm_live_test(wal_consumers GROUP wal COMMAND ${PGCM_PYTHON} -B ${live}/wal_consumers_test.py Switchover)
 pgcm_live_files(wal exhaustion NEEDS root)
 
-set(archive archive removed_wal slow_archive)
-pgcm_live_files(archive ${archive})
+pgcm_live_files(archive archive removed_wal slow_archive)
 set_tests_properties(live_slow_archive PROPERTIES TIMEOUT 1560)  # each case sets up a cluster
 
-set(liveness old_promises repair resume slot_copies stuck_server)
-pgcm_live_files(liveness ${liveness})
+pgcm_live_files(liveness old_promises repair resume slot_copies stuck_server)
 set(mixed_releases NEEDS hosts COMMAND ${PGCM_PYTHON} -B ${live}/mixed_releases_test.py)
 pgcm_live_test(mixed_releases GROUP liveness ${mixed_releases} MixedReleases Downgrade)
 pgcm_live_test(latest_release GROUP backup ${mixed_releases} LatestRelease)
-set_tests_properties(live_mixed_releases live_latest_release PROPERTIES RUN_SERIAL TRUE)  # each builds a release
 
 pgcm_live_files(rejoin own_files rejoin_power NEEDS root)
 pgcm_live_test(removal GROUP rejoin NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
 
 pgcm_live_files(network link_outage networks new_addresses packet_loss slow_network without_promises NEEDS root)
 
-set(membership admin cluster_config init_durability membership_change recover rotate witness)
-pgcm_live_files(membership ${membership})
+pgcm_live_files(membership admin cluster_config init_durability membership_change recover rotate witness)
 pgcm_live_files(membership admin_hosts recover_hosts NEEDS hosts)
-set_tests_properties(live_admin_hosts PROPERTIES RUN_SERIAL TRUE)  # it builds the previous release
 
 # pgcm_planned_test(NAME NEED FILE [CLASS]): in the group that the variable `group` names.
 function(pgcm_planned_test name need file)
     pgcm_live_test(${name} GROUP ${group} NEEDS ${need} COMMAND ${PGCM_PYTHON} -B ${live}/${file}_test.py ${ARGN})
-    if(NOT need STREQUAL hosts)
-        set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
-    endif()
 endfunction()
 set(group planned)
 pgcm_planned_test(client_configuration root client_configuration)
@@ -105,11 +96,12 @@ pgcm_planned_test(restore root backup Restore)
 pgcm_planned_test(restore_hosts hosts restore_hosts Failovers NewCluster)
 pgcm_planned_test(restore_power hosts restore_hosts PowerLoss)
 pgcm_live_test(backup_17 GROUP restore NEEDS root COMMAND ${live}/matrix --only backup:Restore:NewCluster 17)
-set_tests_properties(live_backup_17 PROPERTIES RESOURCE_LOCK default_ports)
-set_tests_properties(live_restore_hosts live_restore_power PROPERTIES TIMEOUT 1560)
+set_tests_properties(live_restore_hosts live_restore_power live_upgrade_power live_rollback_power live_upgrade_methods
+    live_upgrade_writes PROPERTIES TIMEOUT 1560)
+
+pgcm_live_files(power power_cut NEEDS hosts)
 
 pgcm_live_files(clients site_pooler)
-set_tests_properties(live_site_pooler PROPERTIES RESOURCE_LOCK default_ports)
 # pgcm_drivers_test(NAME CLASS...)
 function(pgcm_drivers_test name)
     pgcm_live_test(${name} GROUP clients NEEDS hosts COMMAND ${PGCM_PYTHON} -B ${live}/drivers_test.py ${ARGN})
@@ -124,9 +116,6 @@ function(pgcm_fleets_test name file)
     cmake_parse_arguments(PARSE_ARGV 2 test "" "" NEEDS)
     pgcm_live_test(${name} GROUP fleets NEEDS ${test_NEEDS}
         COMMAND ${PGCM_PYTHON} -B ${live}/${file}_test.py ${test_UNPARSED_ARGUMENTS})
-    if(NOT test_NEEDS)
-        set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
-    endif()
 endfunction()
 pgcm_live_test(etcd_failover GROUP default COMMAND ${PGCM_PYTHON} -B ${live}/etcd_test.py Failover)
 pgcm_fleets_test(etcd etcd BadInput OneEndpoint Operation ThreeNodes LastNode Recover)
@@ -141,30 +130,22 @@ pgcm_fleets_test(from_patroni_two from_patroni TwoNodes NEEDS hosts)
 pgcm_fleets_test(from_patroni_three from_patroni ThreeNodes NEEDS hosts)
 pgcm_fleets_test(from_patroni_site from_patroni Site NEEDS hosts)
 
-# init and join take the first free port, which may be that of another test's stopped server.
-foreach(name defaults etcd_failover bootstrap_schema state_directory own_files rejoin_power removal exhaustion
-    ${production} ${wal} ${archive} ${membership} ${liveness})
-    set_tests_properties(live_${name} PROPERTIES RESOURCE_LOCK default_ports)
-endforeach()
-
 pgcm_live_files(hosts reboot shutdown package upgrade bootstrap_hosts sudo life ordinary NEEDS hosts)
-pgcm_live_files(manual newcomer manual_setup manual_operations manual_monitoring manual_scripting NEEDS hosts)
-# Two build pgcm, and the writers of the third need both cores.
-set_tests_properties(live_manual_setup live_upgrade live_reboot PROPERTIES RUN_SERIAL TRUE)
+pgcm_live_files(manual newcomer manual_operations manual_monitoring manual_scripting NEEDS hosts)
+set(group manual)
+pgcm_planned_test(manual_setup hosts manual_setup NewCluster Adoption ByHand)
+pgcm_planned_test(manual_build hosts manual_setup Build)
+# One configures the build directory again, and the writers of the other need both cores.
+set_tests_properties(live_manual_build live_reboot PROPERTIES RUN_SERIAL TRUE)
 
 pgcm_live_files(ansible ansible NEEDS hosts)
 set_tests_properties(live_ansible PROPERTIES TIMEOUT 1500)
 
-# ctest adds these two to any selection of the tests on Debian 13.
 set(on_debian13 env PGCM_TEST_DEBIAN=13 ${PGCM_PYTHON} -B)
-pgcm_test(debian13_package GROUP debian13 TIMEOUT 1500 NEEDS hosts COMMAND ${PROJECT_SOURCE_DIR}/packaging/build deb13
-    PROPERTIES FIXTURES_SETUP debian13 RUN_SERIAL TRUE)
-pgcm_test(debian13_image GROUP debian13 TIMEOUT 1500 NEEDS hosts COMMAND ${on_debian13} ${live}/host_image.py
-    PROPERTIES FIXTURES_SETUP debian13)
 # pgcm_debian13_test(GROUP FILE [CLASS...])
 function(pgcm_debian13_test group file)
-    pgcm_live_test(debian13_${file} GROUP ${group} NEEDS hosts COMMAND ${on_debian13} ${live}/${file}_test.py ${ARGN})
-    set_tests_properties(live_debian13_${file} PROPERTIES FIXTURES_REQUIRED debian13)
+    pgcm_live_test(debian13_${file} GROUP ${group} NEEDS hosts COMMAND ${on_debian13} ${live}/${file}_test.py ${ARGN}
+        LABELS uses:debian13_package uses:debian13_image)
 endfunction()
 # The groups hosts and manual, without what installs a program that was built for Debian 12.
 foreach(file reboot shutdown package bootstrap_hosts sudo life ordinary)
@@ -208,7 +189,6 @@ pgcm_live_test(newcomer_versions GROUP versions NEEDS hosts COMMAND ${live}/matr
     --only newcomer:Newcomer.test_1_one_command_a_host:Newcomer.test_2_the_primary_is_lost_and_comes_back 13 17 18)
 pgcm_live_test(slots_versions GROUP versions NEEDS root COMMAND ${live}/matrix --only wal_consumers:Slots 17 18)
 pgcm_live_test(after_boot_13 GROUP versions NEEDS root COMMAND ${live}/matrix --only standby_start:AfterBoot 13)
-set_tests_properties(live_after_boot_13 PROPERTIES RESOURCE_LOCK default_ports)
 pgcm_live_test(site_settings_versions GROUP versions NEEDS root COMMAND ${live}/matrix --only site_settings 13 18)
 pgcm_live_test(site_settings_12 GROUP versions NEEDS root micromamba COMMAND ${live}/matrix --only site_settings 12)
 # Where everybody may create in schema public, and pgcm's role is a superuser.
@@ -217,3 +197,16 @@ pgcm_live_test(hostile_schema_13 GROUP versions NEEDS root COMMAND ${live}/matri
 # Their timings are the shortest that are legal, and are to hold on two cores.
 set_tests_properties(live_lease live_partition live_role live_matrix_12 live_matrix_13 live_matrix_14 live_matrix_16
     live_matrix_17 PROPERTIES RUN_SERIAL TRUE)
+
+# pgcm_live_label(LABEL NAME...)
+function(pgcm_live_label label)
+    list(TRANSFORM ARGN PREPEND live_ OUTPUT_VARIABLE tests)
+    set_property(TEST ${tests} APPEND PROPERTY LABELS ${label})
+endfunction()
+pgcm_live_label(uses:previous_release admin_hosts upgrade)
+pgcm_live_label(uses:last_of_0_1 mixed_releases)
+pgcm_live_label(uses:latest_release latest_release)
+pgcm_live_label(uses:sshd ansible)
+pgcm_live_label(uses:patroni http from_patroni_two from_patroni_three from_patroni_site debian13_from_patroni)
+# Directories have other sizes in memory than on ext4, and a seed compares sizes.
+pgcm_live_label(disk upgrade_methods upgrade_writes)

@@ -366,7 +366,7 @@ class Cluster:
                 for saved in self.dir.glob("*/data.saved-wal/diverged-*"):
                     shutil.rmtree(saved)
             status = self.pgcm(next(iter(self)), "status", "--json")
-            seen.append(status)
+            seen.append(status.json["alerts"] if '"alerts"' in status.out else status)
             return primary if status.code == 0 and status.json["primary"] == primary.name else None
 
         def why_not():

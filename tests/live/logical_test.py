@@ -13,7 +13,7 @@ import psycopg2
 import servers
 from psycopg2.extras import LogicalReplicationConnection
 
-if "PGCM_TEST_BIN" not in os.environ:
+if __name__ == "__main__" and "PGCM_TEST_BIN" not in os.environ:
     PLACE = tempfile.TemporaryDirectory(prefix="pgcm-servers-")
     os.chmod(PLACE.name, 0o755)
     CACHE = Path(__file__).resolve().parents[2] / "build/servers"

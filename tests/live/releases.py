@@ -32,7 +32,7 @@ def _build(commit, folder):
     build = folder / "build/quick"
     run("tar", "-xf", folder / "source.tar", "-C", folder).expect(0)
     run("cmake", "-S", folder, "--preset", "quick").expect(0)
-    run("cmake", "--build", build, "--target", "pgcm", seconds=600).expect(0)
+    run("cmake", "--build", build, "--target", "pgcm", seconds=3600).expect(0)
     run("cpack", "--config", build / "CPackConfig.cmake", "-G", "DEB", "-B", build, seconds=180).expect(0)
     file, = build.glob("pgcm_*.deb")
     return file

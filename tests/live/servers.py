@@ -10,6 +10,7 @@ conda-forge has the other versions, as whole; micromamba, which Debian does not 
 """
 import fcntl
 import os
+import shutil
 import subprocess
 import tempfile
 from dataclasses import dataclass
@@ -143,9 +144,16 @@ def _unpack_debian(fetched, root, bin_dir):
 
 def _install_conda(packages, cache, root):
     own = str(Path(cache) / CONDA)  # otherwise it writes to the user's home where it installed
-    _run("micromamba", "create", "--yes", "--quiet", "--prefix", root, "--override-channels", "--channel", CONDA,
-         *packages, env={**os.environ, "MAMBA_ROOT_PREFIX": own, "HOME": own},
-         from_where="Debian has none, and this version is in no release of Debian")
+
+    def create(*options):
+        _run("micromamba", "create", "--yes", "--quiet", "--prefix", root, "--override-channels", "--channel", CONDA,
+             *options, *packages, env={**os.environ, "MAMBA_ROOT_PREFIX": own, "HOME": own},
+             from_where="Debian has none, and this version is in no release of Debian")
+    try:
+        create("--offline")  # under tests/run the cache is full, and there is no network
+    except Unavailable:
+        shutil.rmtree(root, ignore_errors=True)
+        create()
 
 
 def conda_program(name, cache):
@@ -159,12 +167,16 @@ def conda_program(name, cache):
     return root / "bin" / name
 
 
+def pgbackrest_packages(release, cache):
+    names = (*_NEWER, "pgbackrest", "libssh2-1t64", "libxml2" if release == "trixie" else "libxml2-16")
+    return debian_packages(release, names, cache, "pgbackrest")
+
+
 def unpack_pgbackrest(release, cache, place):
     """A folder below `place` that has only the pgbackrest of that release of Debian."""
-    names = (*_NEWER, "pgbackrest", "libssh2-1t64", "libxml2" if release == "trixie" else "libxml2-16")
     root = Path(place) / release
     (root / "programs").mkdir(parents=True)
-    _unpack_debian(debian_packages(release, names, cache, "pgbackrest"), root, root / "programs")
+    _unpack_debian(pgbackrest_packages(release, cache), root, root / "programs")
     return root / "programs"
 
 

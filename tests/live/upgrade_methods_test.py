@@ -272,4 +272,4 @@ class Writes(UpgradeScenario):
 
 
 if __name__ == "__main__":
-    main()
+    main(1500)

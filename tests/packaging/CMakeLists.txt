@@ -1,5 +1,5 @@
 foreach(kind debian rpm image arm64)
-    pgcm_test(packaging_${kind} GROUP packages NEEDS root TIMEOUT 1800
+    pgcm_test(packaging_${kind} GROUP packages NEEDS root TIMEOUT 1800 LABELS unconfined
         COMMAND ${PGCM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py)
 endforeach()
 

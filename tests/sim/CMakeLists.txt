@@ -22,7 +22,7 @@ target_link_libraries(sim_restore PRIVATE pgcm_backup)
 pgcm_test(sim_restore GROUP default QUICK TIMEOUT 600 COMMAND sim_restore)
 
 function(pgcm_sim_test name group)
-    pgcm_test(sim_${name} GROUP ${group} TIMEOUT 900 COMMAND ${ARGN} --jobs 2 PROPERTIES PROCESSORS 2)
+    pgcm_test(sim_${name} GROUP ${group} TIMEOUT 900 COMMAND ${ARGN} --jobs 2 LABELS idle PROPERTIES PROCESSORS 2)
 endfunction()
 
 # Every world that once showed a hole.

@@ -54,22 +54,10 @@ class Tiers(unittest.TestCase):
     def test_wrong_usage(self):
         for words, error in ((["--full", "nosuch"], 'unknown group "nosuch"'), (["hosts"], "needs --full"),
                              (["--quick", "--full"], "cannot be combined"), (["-R"], "needs a pattern"),
-                             (["--fast"], 'unknown option "--fast"')):
+                             (["--fast"], 'unknown option "--fast"'), (["--release", "wal"], "runs every test")):
             refused = run(TESTS / "run", *words)
             self.assertEqual(refused.returncode, 2, words)
             self.assertIn(error, refused.stdout)
-
-    def test_summary(self):
-        self.ctest(f"""add_test(good true)
-                       add_test(bad sh -c "echo FAIL: the reason; exit 1")
-                       add_test(unbuilt /nonexistent)
-                       add_test(unfit env PATH=/nonexistent /bin/bash "{TESTS}/needs" micromamba -- true)
-                       set_tests_properties(unfit PROPERTIES SKIP_RETURN_CODE 77)""", "--output-junit", "some.xml")
-        summary = run(TESTS / "summary", self.folder / "some.xml", self.folder / "other.xml")
-        self.assertEqual(summary.returncode, 1)
-        for text in ("-- bad failed\nFAIL: the reason", "-- unbuilt failed", "unfit skipped: needs micromamba",
-                     "group other failed", "\n1 passed, 3 failed, 1 skipped\n"):
-            self.assertIn(text, summary.stdout)
 
     def test_a_failing_live_test_keeps_its_logs_and_nothing_else(self):
         failed = run(sys.executable, "-B", "-c", FAILING_SCENARIO, cwd=TESTS / "live")

@@ -1,0 +1,194 @@
+#!/usr/bin/python3
+"""All hosts lose power, and what they have not synced, just after a command has reported success. Root."""
+import contextlib
+import os
+import re
+import shlex
+import tempfile
+import unittest
+from pathlib import Path
+
+from debian import NETWORK, DebianCluster
+from loop_disk import LoopDisk
+from newer_servers import bin_dir, place
+from processes import run
+from restoring import Restoring
+from scenario import Scenario, main
+from waiting import until
+
+COMPARED = ("etc", "var/lib/pgcm", "var/lib/postgresql")
+# The server recovers its own directories from the WAL, which the rows show. The agent refills its reserve, and a
+# restore makes its scratch directory anew.
+NOT_ENTERED = re.compile(r"base|global|pg_[a-z_]+|log|reserve|restore")
+VOLATILE = re.compile(r".*\.(log|ndjson|lock|pid|opts|pgcm-tmp)")
+
+
+def files_of(node):
+    found = {}
+    for top in COMPARED:
+        for parent, folders, names in os.walk(node.machine.stored(top)):
+            folders[:] = [name for name in folders if not NOT_ENTERED.fullmatch(name)]
+            for path in (Path(parent, name) for name in names if not VOLATILE.fullmatch(name)):
+                with contextlib.suppress(FileNotFoundError):
+                    status = path.lstat()
+                    contents = os.readlink(path) if path.is_symlink() else path.is_file() and hash(path.read_bytes())
+                    found[str(path.relative_to(node.cluster.dir))] = status.st_mode, status.st_uid, contents
+    return found
+
+
+def differences(files, others):
+    return {name for name, _ in files.items() ^ others.items()}
+
+
+class Disk(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="pgcm-live-")))
+        self.disk = self.new_disk("one")
+
+    def new_disk(self, name):
+        disk = LoopDisk(self.folder / f"{name}.ext4", self.folder / name)
+        self.addCleanup(disk.unmount)
+        return disk
+
+    def survivors(self, flushes_journal):
+        (self.disk.point / "synced.txt").write_text("text")
+        run("sync", self.disk.point / "synced.txt", self.disk.point).expect(0)
+        (self.disk.point / "cached.txt").write_text("text")
+        self.disk.shut_down(flushes_journal)
+        self.disk.remount()
+        return {path.stem: path.read_text() for path in self.disk.point.glob("*.txt")}
+
+    def test_an_unsynced_file_is_lost(self):
+        self.assertEqual(self.survivors(flushes_journal=False), {"synced": "text"})
+
+    def test_the_journal_leaves_it_empty(self):
+        self.assertEqual(self.survivors(flushes_journal=True), {"synced": "text", "cached": ""})
+
+    def test_another_mount_is_not_shut_down(self):
+        other = self.new_disk("other")
+        run("mount", "--bind", other.point, self.disk.point).expect(0)
+        self.addCleanup(run, "umount", self.disk.point)
+        self.assertRaisesRegex(AssertionError, "is not a mount of", self.disk.shut_down)
+        (other.point / "still writable").touch()
+
+
+class AfterSuccess(Restoring, Scenario):
+    size = 3
+
+    def make_cluster(self):
+        cluster = DebianCluster(nodes=self.size, bare=True, loop_disks=True, mounts=[f"--bind-ro={place()}"])
+        cluster.sync_disks()
+        return cluster
+
+    @staticmethod
+    def pgcm(node, *words):
+        return node.shell(shlex.join(["sudo", "pgcm", *words]), seconds=400)
+
+    def cut_after(self, node, line):
+        """Returns what it printed. Each file must be the same after the cut as before."""
+        output = node.shell(line, seconds=400).expect(0).out
+        at_success = {each: files_of(each) for each in self.cluster}
+        for each in self.cluster:
+            each.machine.freeze()
+
+        changed = set()
+        for each in self.cluster:
+            before = files_of(each)
+            each.machine.stored("etc/unsynced").write_text("text")  # shows that the cut is real
+            each.machine.power_off()
+            # An agent that has changed a file since may have been frozen just before its fsync.
+            changed |= differences(before, files_of(each)) - differences(before, at_success[each])
+        with self.subTest(line):
+            self.assertEqual(changed, set())
+        for each in self.cluster:
+            each.machine.boot()
+        return output
+
+    def survives(self, command):
+        """On the primary's host. Returns the primary after the cut."""
+        self.write("before a cut")
+        notes = self.notes_on(self.cluster.primary())
+        self.cut_after(self.cluster.primary(), f"sudo pgcm {command}")
+        primary = self.cluster.healthy(120)
+        self.assert_notes(notes)
+        return primary
+
+    def set_up(self):
+        self.cluster.init_and_join("--durability async" if self.size == 1 else "")
+        self.cluster.sync_disks()
+
+    def assert_all_answer(self, sql, expected):
+        self.assertEqual([node.value(sql) for node in self.cluster], [expected] * len(self.cluster.nodes))
+
+
+class Members(AfterSuccess):
+    def test_from_init_to_hand_back(self):
+        first, second, third = self.cluster
+        line = self.cut_after(first, "sudo pgcm init --yes")
+        first.shell("sudo pgcm status --wait --timeout 60s", seconds=90).expect(0)
+        first.shell("sudo -u postgres createuser --superuser root").expect(0)
+        second.shell(line, seconds=180).expect(0)
+        self.cut_after(third, line)
+        self.cluster.healthy(120)
+
+        primary = self.survives("switchover --yes")
+        primary = self.survives(f"rebuild --yes {next(node.name for node in self.cluster if node is not primary)}")
+
+        removed = next(node for node in self.cluster if node is not primary)
+        self.cut_after(primary, f"sudo pgcm remove --yes {removed.name}")
+        self.cluster.nodes.pop(removed.name).machine.remove()
+        survivor = self.cluster.healthy(120)
+        self.assertEqual({node["node"] for node in self.cluster.status(survivor)["nodes"]}, set(self.cluster.nodes))
+
+        notes = self.notes_on(survivor)
+        self.cluster.nodes.pop(next(node.name for node in self.cluster if node is not survivor)).machine.remove()
+        until("the primary is fenced", lambda: survivor.role() != "primary")
+        self.cut_after(survivor, "sudo pgcm recover --yes")
+        self.write("alone")
+        self.cut_after(survivor, "sudo pgcm hand-back --yes")
+        self.write("without pgcm")
+        self.assert_notes([*notes, "alone", "without pgcm"])
+
+
+class Settings(AfterSuccess):
+    def test_each_change(self):
+        self.set_up()
+        self.survives("settings --yes work_mem=7MB")
+        self.assert_all_answer("SHOW work_mem", "7MB")
+        self.survives(f"hba add --yes 'host all all {NETWORK}.99/32 scram-sha-256'")
+        self.assert_all_answer(f"SELECT count(*) FROM pg_hba_file_rules WHERE address = '{NETWORK}.99'", 1)
+        primary = self.survives("alter p3 priority=177")
+        self.assertRegex(self.pgcm(primary, "config", "show", "--json").out, r'"priority": ?177')
+        primary = self.survives("config set timing.follow_check_after=47s")
+        self.assertRegex(self.pgcm(primary, "config", "show", "--table").out, "follow_check_after.*47s")
+        self.survives("rotate --yes")
+
+
+class Data(AfterSuccess):
+    size = 1
+
+    def test_backup_restore_and_upgrade(self):
+        node, = self.cluster
+        node.shell("install -d -o postgres /srv/backup").expect(0)
+        self.set_up()
+        self.survives("config pgbouncer --output /etc/opt")
+        self.survives("backup setup --yes --repository /srv/backup")
+        target = self.write("kept")
+        kept = self.notes_on(node)
+        self.write("discarded")
+        for words, notes in ((f"--to '{target}'", kept), ("--undo", [*kept, "discarded"])):
+            self.cut_after(node, f"sudo pgcm restore --yes {words}")
+            self.settle()
+            self.assert_notes(notes)
+        self.survives("restore --yes --finish")
+        self.survives("backup off --yes")
+
+        node.shell(f"mkdir /usr/lib/postgresql/17 && ln -s {bin_dir(17)} /usr/lib/postgresql/17/bin").expect(0)
+        self.cluster.sync_disks()
+        self.survives("upgrade --yes --to 17")
+        self.survives("upgrade --yes --finish")
+        self.assert_all_answer("SELECT current_setting('server_version_num')::int / 10000", 17)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,129 @@
+"""The queue of tests/runner, with the real ctest on small commands."""
+import contextlib
+import io
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "runner"))
+
+import artifacts  # noqa: E402
+from entries import LIVE, SOURCE, Entry, live_classes, machine_has, registered  # noqa: E402
+from report import report  # noqa: E402
+from results import Results  # noqa: E402
+from schedule import run_queue  # noqa: E402
+
+
+class Queue(unittest.TestCase):
+    def setUp(self):
+        # Not in /tmp, which the entries do not share.
+        self.source = Path(self.enterContext(tempfile.TemporaryDirectory(dir=os.environ["PGCM_BUILD"])))
+        for name in ("build", "tests"):
+            (self.source / name).mkdir()
+
+    def entry(self, name, script, *labels, **fields):
+        return Entry(name, ["sh", "-c", script], ["default", *labels], str(self.source / "build"), **fields)
+
+    def summary(self, *entries, allows_skips=True):
+        with contextlib.redirect_stdout(io.StringIO()) as text:
+            return report(list(entries), Results(self.source), allows_skips), text.getvalue()
+
+    def run_all(self, *entries):
+        run_queue(list(entries), Results(self.source))
+        return self.summary(*entries)
+
+    def trace(self):
+        return (self.source / "build/trace").read_text().split()
+
+    def test_failures(self):
+        status, text = self.run_all(self.entry("good", "true"), self.entry("bad", "echo FAIL: the reason; exit 1"),
+                                    Entry("unbuilt", [], ["default"]), self.entry("hung", "sleep 600", timeout=1))
+        self.assertEqual(status, 1)
+        for part in ("-- bad failed\nFAIL: the reason", "-- unbuilt failed", "-- hung failed\nFAIL: no result within",
+                     "\n1 passed, 3 failed, 0 skipped\n"):
+            self.assertIn(part, text)
+
+    def test_a_skip_fails_only_a_release(self):
+        (self.source / "build/case.py").write_text(
+            "import unittest\nclass Case(unittest.TestCase):\n def test(self): self.skipTest('no')\nunittest.main()")
+        entries = (self.entry("unfit", f'PATH=/nonexistent /bin/bash "{SOURCE}/tests/needs" micromamba -- true'),
+                   self.entry("each_case", f"{sys.executable} case.py"))
+        status, text = self.run_all(*entries)
+        self.assertEqual(status, 0)
+        self.assertIn("unfit skipped: needs micromamba", text)
+        self.assertIn("\n0 passed, 0 failed, 2 skipped\n", text)
+        self.assertEqual(self.summary(*entries, allows_skips=False)[0], 1)
+
+    def test_an_interrupted_run_continues_and_a_changed_tree_is_untested(self):
+        interrupt_once = "[ -e once ] || { touch once; kill -INT $PPID; sleep 600; }"
+        entries = (self.entry("first", "echo first >>trace"),
+                   self.entry("second", f"{interrupt_once}; echo second >>trace", "unconfined"))
+        status, text = self.run_all(*entries)
+        self.assertEqual(status, 1)
+        self.assertIn("1 not run on this tree\n1 passed, 0 failed", text)
+        self.assertEqual(self.run_all(*entries)[0], 0)
+        self.assertEqual(self.trace(), ["first", "second"])
+
+        (self.source / "new.cpp").touch()
+        self.assertIn("2 not run", self.summary(*entries)[1])
+        (self.source / "new.cpp").unlink()
+        self.assertEqual(self.summary(*entries)[0], 0)
+
+    def test_a_result_during_an_edit_belongs_to_neither_tree(self):
+        entry = self.entry("editor", "touch ../new.cpp")
+        self.assertIn("1 not run", self.run_all(entry)[1])
+        (self.source / "new.cpp").unlink()
+        self.assertIn("1 not run", self.summary(entry)[1])
+
+    def test_a_later_pass_does_not_hide_a_failure(self):
+        entry = self.entry("intermittent", "! mkdir once")
+        self.run_all(entry)
+        status, text = self.run_all(entry)
+        self.assertEqual(status, 1)
+        self.assertIn("It has passed since", text)
+        Results(self.source).forget(entry.name)
+        self.assertEqual(self.run_all(entry)[0], 0)
+
+    def test_busy_entries_run_in_turn_and_the_longest_first(self):
+        walls = {"alone": 90, "short": 10, "long": 50}
+        (self.source / "tests/times.txt").write_text(
+            "".join(f"{name} {wall} {wall * os.cpu_count()}\n" for name, wall in walls.items()))
+        self.run_all(*(self.entry(name, f"echo {name} >>trace; sleep 0.3; echo end >>trace", runs_alone=name == "alone")
+                       for name in walls))
+        self.assertEqual(self.trace(), ["long", "end", "short", "end", "alone", "end"])
+        self.assertNotEqual(Results(self.source).times()["long"][0], walls["long"])
+
+    def test_idle_priority(self):
+        self.assertEqual(self.run_all(self.entry("computes", "chrt -p $$ | grep SCHED_IDLE", "idle"))[0], 0)
+
+    @unittest.skipUnless(machine_has("root"), "needs root")
+    def test_waiting_entries_run_together_and_share_nothing(self):
+        (self.source / "tests/times.txt").write_text("one 100 1\ntwo 100 1\n")
+        spaces = "cd /proc/self/ns && readlink net pid mnt ipc"
+        folders = [f"{place}/{self.source.name}" for place in ("/tmp", "/run/postgresql", "/dev/shm")]
+        script = f"mkdir {' '.join(folders)} && ({spaces}) >>trace && until [ $(wc -l <trace) = 8 ]; do sleep 0.1; done"
+        status, text = self.run_all(self.entry("one", script, "cluster", timeout=60),
+                                    self.entry("two", script, "cluster", "disk", timeout=60))
+        self.assertEqual(status, 0, text)
+        self.assertEqual(len({*self.trace(), *subprocess.getoutput(spaces).split()}), 12)
+        self.assertEqual(list(filter(os.path.exists, folders)), [])
+
+    def test_every_class_and_artifact_is_known(self):
+        (self.source / "CTestTestfile.cmake").write_text(f'subdirs("{os.environ["PGCM_BUILD"]}")')
+        unqueued = {(file, name) for file, names in live_classes().items() for name in names}
+        for entry in registered(self.source):
+            self.assertLessEqual(artifacts.used_by(entry), set(artifacts.COMMANDS), entry.name)
+            for file in live_classes().keys() & entry.command:
+                name, = entry.command[entry.command.index(file) + 1:] or live_classes()[file]
+                unqueued.discard((file, name.partition(".")[0]))
+            if str(LIVE / "matrix") in entry.command:
+                stem, *names = entry.command[entry.command.index("--only") + 1].split(":")
+                unqueued -= {(str(LIVE / f"{stem}_test.py"), name) for name in names}
+        self.assertEqual(unqueued, set())
+
+
+if __name__ == "__main__":
+    unittest.main()
