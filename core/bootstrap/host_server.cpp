@@ -167,6 +167,8 @@ Result<void> create_server(const HostServer& server) {
         const auto create =
             program({"pg_createcluster", locale_option, server.version, server.name, "--", "--data-checksums"});
         if (auto made = run_program(create); !made) return made;
+        // It rewrites the file that keeps `apt autoremove` from removing the server's package.
+        if (auto synced = sync_entry("/etc/apt/apt.conf.d/02autoremove-postgresql"); !synced) return synced;
         // After initdb's sync, it moves the configuration to /etc and edits it there.
         return sync_tree(server.config_dir()).and_then([&] { return sync_path(server.data_dir); });
     }

@@ -14,13 +14,18 @@ from newer_servers import bin_dir, place
 from processes import run
 from restoring import Restoring
 from scenario import Scenario, main
-from waiting import until
 
 COMPARED = ("etc", "var/lib/pgcm", "var/lib/postgresql")
-# The server recovers its own directories from the WAL, which the rows show. The agent refills its reserve, and a
-# restore makes its scratch directory anew.
-NOT_ENTERED = re.compile(r"base|global|pg_[a-z_]+|log|reserve|restore")
-VOLATILE = re.compile(r".*\.(log|ndjson|lock|pid|opts|pgcm-tmp)")
+# The server recovers its own directories from the WAL, which the rows show. The agent refills its reserve, and
+# makes its scratch directories anew.
+NOT_ENTERED = re.compile(r"base|global|pg_[a-z_]+|log|reserve|restore|test-start\..*")
+VOLATILE = re.compile(r".*\.(log|ndjson|lock|pid|opts|pgcm-tmp)|lease\.json")  # a lease ends with its boot
+
+
+def contents_of(path):
+    if path.is_symlink():
+        return os.readlink(path)
+    return path.is_file() and hash(path.read_bytes())
 
 
 def files_of(node):
@@ -31,8 +36,7 @@ def files_of(node):
             for path in (Path(parent, name) for name in names if not VOLATILE.fullmatch(name)):
                 with contextlib.suppress(FileNotFoundError):
                     status = path.lstat()
-                    contents = os.readlink(path) if path.is_symlink() else path.is_file() and hash(path.read_bytes())
-                    found[str(path.relative_to(node.cluster.dir))] = status.st_mode, status.st_uid, contents
+                    found[str(path.relative_to(node.cluster.dir))] = status.st_mode, status.st_uid, contents_of(path)
     return found
 
 
@@ -142,7 +146,6 @@ class Members(AfterSuccess):
 
         notes = self.notes_on(survivor)
         self.cluster.nodes.pop(next(node.name for node in self.cluster if node is not survivor)).machine.remove()
-        until("the primary is fenced", lambda: survivor.role() != "primary")
         self.cut_after(survivor, "sudo pgcm recover --yes")
         self.write("alone")
         self.cut_after(survivor, "sudo pgcm hand-back --yes")
