@@ -30,6 +30,7 @@ DEBIAN_12 = Release("bookworm", "15", "0.7", SOURCE / "build/hosts")
 DEBIAN_13 = Release("trixie", "17", "0.8", SOURCE / "build/debian13/hosts")
 RELEASE = {"12": DEBIAN_12, "13": DEBIAN_13}[os.environ.get("PGCM_TEST_DEBIAN", "12")]
 CACHE = RELEASE.cache
+PREPARED_PACKAGE = BUILD / "for-tests.deb"  # tests/run packs it before each run
 
 # Whatever these commands mount or start ends with them.
 ISOLATED = ("unshare", "--mount", "--pid", "--fork", "--kill-child")
@@ -105,6 +106,8 @@ def package(version=None):
             return _with_version(package(), version, Path(folder))
         if RELEASE is DEBIAN_13:
             folder = SOURCE / "build/packages/debian13"
+        elif "PGCM_TEST_PREPARED" in os.environ:
+            return PREPARED_PACKAGE.read_bytes()
         else:
             run("cpack", "--config", BUILD / "CPackConfig.cmake", "-B", folder, seconds=180).expect(0)
         file, = Path(folder).glob("pgcm_*.deb")

@@ -30,6 +30,7 @@ def conda_programs():
 
 ARTIFACTS = {
     "image": host_image.image,
+    "package": lambda: host_image.PREPARED_PACKAGE.write_bytes(host_image.package()),
     "sshd": lambda: host_image.extra_package("openssh-server"),
     "servers": debian_servers,
     "conda": conda_programs,

@@ -8,9 +8,10 @@ from entries import SOURCE, Entry, group_packages, machine_has
 PYTHON = [sys.executable, "-B"]
 PREPARE = [*PYTHON, "tests/live/prepare.py"]
 
-# Each keeps its result below build/, and returns at once if that is up to date.
+# Each keeps its result below build/.
 COMMANDS = {
     "image": [*PREPARE, "image"],
+    "package": [*PREPARE, "package"],
     "sshd": [*PREPARE, "sshd"],
     "servers": [*PREPARE, "servers"],
     "conda": [*PREPARE, "conda"],
@@ -27,7 +28,7 @@ COMMANDS = {
 def used_by(entry: Entry) -> set[str]:
     names = set(entry.values("uses"))
     if "hosts" in entry.values("needs") and "debian13_image" not in names:
-        names.add("image")
+        names |= {"image", "package"}
     if "micromamba" in entry.values("needs"):
         names.add("conda")
     if "versions" in group_packages()[entry.group]:

@@ -80,6 +80,7 @@ def outcome_of(code: int, output: str) -> Outcome:
 def execute(entry: Entry, log: Path) -> Attempt:
     command = entry.command or ["sh", "-c", "echo its program was not built; exit 1"]
     environment = os.environ | dict(setting.split("=", 1) for setting in entry.environment)
+    environment["PGCM_TEST_PREPARED"] = "1"
     # Namespaces take everything with them. Without them, the test must get the chance to remove its servers.
     ending = signal.SIGKILL if is_isolated(entry) else signal.SIGTERM
     cgroup = None
