@@ -196,7 +196,7 @@ pgcm_live_test(hostile_schema_13 GROUP versions NEEDS root COMMAND ${live}/matri
 
 # Their timings are the shortest that are legal, and are to hold on two cores.
 set_tests_properties(live_lease live_partition live_role live_matrix_12 live_matrix_13 live_matrix_14 live_matrix_16
-    live_matrix_17 PROPERTIES RUN_SERIAL TRUE)
+    live_matrix_17 live_logical live_hung live_switchover live_killed_switchover_majority PROPERTIES RUN_SERIAL TRUE)
 
 # pgcm_live_label(LABEL NAME...)
 function(pgcm_live_label label)
