@@ -89,11 +89,12 @@ class Completions(unittest.TestCase):
     def test_syntax(self):
         told.output("bash", "-n", FOLDER / "pgcm.bash")
         told.output("zsh", "-n", FOLDER / "_pgcm")
-        told.output("fish", "-n", FOLDER / "pgcm.fish")
+        told.output("fish", "-n", FOLDER / "pgcm.fish", env=self.environment)  # fish creates its HOME
 
     def test_loading_says_nothing(self):
         self.assertEqual(told.output("bash", "--norc", "-c", f"source {FOLDER}/pgcm.bash 2>&1"), "")
-        self.assertEqual(told.output("fish", "--no-config", "-c", f"source {FOLDER}/pgcm.fish 2>&1"), "")
+        self.assertEqual(told.output("fish", "--no-config", "-c", f"source {FOLDER}/pgcm.fish 2>&1",
+                                     env=self.environment), "")
 
     def test_commands(self):
         self.check({
