@@ -35,12 +35,8 @@ def admits_app(node):
 
 class Admin(Scenario):
     def make_cluster(self):
-        cluster = LocalCluster()
-        first = cluster.add_node()
-        line = cluster.init(first)
-        first.psql("CREATE ROLE app LOGIN")
-        cluster.start_agents(first)
-        cluster.add_standbys(line, 2)
+        cluster = LocalCluster().set_up()
+        cluster["p1"].psql("CREATE ROLE app LOGIN")
         return cluster
 
     def setUp(self):

@@ -2,7 +2,7 @@
 import shutil
 from pathlib import Path
 
-from local_cluster import LocalCluster
+from local_cluster import LocalCluster, Part
 from waiting import until
 
 
@@ -31,32 +31,34 @@ def saved_wal(node, kind):
     return [path for path in paths if path.exists()]
 
 
-class ArchivingCluster(LocalCluster):
-    """archive_command fails on a node while the file `archive-down` is beside its data directory."""
+class Archive(Part):
+    """In cluster.archive. archive_command fails on a node while `archive-down` is beside its data directory."""
 
-    def __init__(self, nodes, **settings):
-        super().__init__()
-        self.archive = self.dir / "archive"
-        self.archive.mkdir()
-        shutil.chown(self.archive, self.owner)
-        first = self.add_node()
-        self.init(first)
-        self.bin_dir = first.value("SELECT setting FROM pg_config WHERE name = 'BINDIR'")
-        first.sql("CREATE TABLE filler (i int)")
+    def __init__(self, **settings):
+        self.settings = settings
+
+    def prepare_primary(self, cluster, primary):
+        cluster.archive = cluster.dir / "archive"
+        cluster.archive.mkdir()
+        shutil.chown(cluster.archive, cluster.owner)
+        cluster.bin_dir = primary.value("SELECT setting FROM pg_config WHERE name = 'BINDIR'")
+        primary.sql("CREATE TABLE filler (i int)")
+
         # As on a server that had its restore_command before init: old WAL is only in the archive.
-        first.sql(f"ALTER SYSTEM RESET {'wal_keep_size' if self.version >= 13 else 'wal_keep_segments'}")
-        target = f"{self.archive}/%f"
-        alter_system(first, archive_mode="on", restore_command=f"cp {target} %p 2>/dev/null",
+        primary.sql(f"ALTER SYSTEM RESET {'wal_keep_size' if cluster.version >= 13 else 'wal_keep_segments'}")
+        target = f"{cluster.archive}/%f"
+        alter_system(primary, archive_mode="on", restore_command=f"cp {target} %p 2>/dev/null",
                      archive_command=f"test ! -e ../archive-down && test ! -e {target} && "
-                                     f"cp %p {target}.tmp && mv {target}.tmp {target}", **settings)
-        self.stop_server(first)
-        self.start_server(first)
-        line = self.init(first)
-        self.start_agents(first)
-        for _ in range(nodes - 1):
-            node = self.add_node()
-            self.join(node, line).expect(0)
-            self.start_agents(node)
+                                     f"cp %p {target}.tmp && mv {target}.tmp {target}", **self.settings)
+        cluster.as_owner("pg_ctl", "stop", "-D", primary.data)
+        cluster.as_owner("pg_ctl", "start", "-D", primary.data, "-l", primary.server_log)
+        cluster.join_line = cluster.init(primary)
+
+
+class ArchivingCluster(LocalCluster):
+    def __init__(self, nodes, **settings):
+        super().__init__(Archive(**settings))
+        self.set_up(nodes)
 
     def stop_server(self, node):
         self.as_owner("pg_ctl", "stop", "-D", node.data)

@@ -4,16 +4,18 @@ import signal
 import tomllib
 
 from default_cluster import DefaultCluster
+from local_cluster import Part
 from scenario import main
 from waiting import until
 
 
+class FileOfAnEarlierRelease(Part):
+    def prepare_primary(self, cluster, primary):
+        primary.toml.write_text(primary.toml.read_text().replace('durability = "adaptive"\n', ""))
+
+
 class ClusterConfig(DefaultCluster):
-    def init(self, cluster, node):
-        """The file of an earlier release has no cluster.durability."""
-        line = cluster.init(node)
-        node.toml.write_text(node.toml.read_text().replace('durability = "adaptive"\n', ""))
-        return line
+    parts = [FileOfAnEarlierRelease()]
 
     def config(self, *words, node=None):
         return self.cluster.pgcm(node or self.standbys[0], "config", *words, seconds=120)

@@ -5,7 +5,7 @@ import signal
 import time
 
 from newer_servers import bin_dir
-from pooler import PooledCluster
+from pooler import PooledCluster, Poolers
 from scenario import main
 from waiting import Session, until
 
@@ -15,7 +15,7 @@ HOLDER = """SELECT pid FROM pg_locks JOIN pg_stat_activity USING (pid)
 
 
 class CommandPairs(PooledCluster):
-    pooler_count = 0
+    parts = [Poolers(0)]
 
     def commands(self):
         standby = self.standbys[-1].name

@@ -11,17 +11,10 @@ from waiting import until
 class DefaultCluster(Scenario):
     size = 3
     durability = None  # for `pgcm init --durability`
-
-    def init(self, cluster, node):
-        return cluster.init(node, self.durability)
+    parts = ()
 
     def make_cluster(self):
-        cluster = LocalCluster()
-        first = cluster.add_node()
-        line = self.init(cluster, first)
-        cluster.start_agents(first)
-        cluster.add_standbys(line, self.size - 1)
-        return cluster
+        return LocalCluster(*self.parts).set_up(self.size, self.durability)
 
     def setUp(self):
         super().setUp()

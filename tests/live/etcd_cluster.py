@@ -1,14 +1,29 @@
 """Clusters that `pgcm init --etcd` and `pgcm join` create with default settings."""
-import shutil
-
 from debian import DebianCluster
 from etcd import Etcd
-from local_cluster import LocalCluster
+from local_cluster import LocalCluster, Part
 from waiting import until
 
 
+class EtcdLease(Part):
+    """cluster.etcd keeps the lease: a new etcd of three members, or the given one."""
+
+    def __init__(self, secure=False, etcd=None):
+        self.secure, self.etcd = secure, etcd
+
+    def attach(self, cluster):
+        etcd = cluster.etcd = self.etcd or Etcd.on_loopback(cluster.subnet, secure=self.secure)
+        if self.etcd is None:
+            cluster.other_servers.append(etcd)
+        cluster.init_options["--etcd"] = etcd.urls
+        if self.secure:
+            cluster.auth_file = cluster.secret_file("etcd.auth", f"pgcm:{etcd.password}\n")
+            cluster.init_options |= {"--etcd-ca": etcd.ca, "--etcd-cert": etcd.cert, "--etcd-key": etcd.key,
+                                     "--etcd-auth-file": cluster.auth_file}
+
+
 class WithEtcd:
-    etcd = own_etcd = None
+    etcd = None
 
     def own_votes(self, node):
         """{voter: whether its vote counts for this node}"""
@@ -25,42 +40,17 @@ class WithEtcd:
         until(lambda: f"the votes {voters} count for {node.name}: {self.own_votes(node)}\n{node.log()[-2000:]}",
               counting)
 
-    def remove(self):
-        try:
-            super().remove()
-        finally:
-            if self.own_etcd is not None:
-                self.own_etcd.remove()
-
 
 class LocalEtcdCluster(WithEtcd, LocalCluster):
     """Empty until set_up() is called."""
 
     def __init__(self, secure=False, etcd=None):
-        super().__init__()
-        self.own_etcd = None if etcd else Etcd.on_loopback(self.subnet, secure=secure)
-        self.etcd = etcd or self.own_etcd
-        self.etcd_options = {"--etcd": self.etcd.urls}
-        if secure:
-            self.auth_file = self.secret_file("etcd.auth", f"pgcm:{self.etcd.password}\n")
-            self.etcd_options |= {"--etcd-ca": self.etcd.ca, "--etcd-cert": self.etcd.cert, "--etcd-key": self.etcd.key,
-                                  "--etcd-auth-file": self.auth_file}
+        super().__init__(EtcdLease(secure, etcd))
 
-    def secret_file(self, name, text, mode=0o600):
-        path = self.dir / name
-        path.write_text(text, encoding="utf-8")
-        path.chmod(mode)
-        shutil.chown(path, self.owner)
-        return path
-
-    def set_up(self, size=2, with_etcd=True, durability=None):
-        first = self.add_node()
-        if with_etcd:
-            first.options += [word for pair in self.etcd_options.items() for word in pair]
-        self.join_line = self.init(first, durability)
-        self.start_agents(first)
-        self.add_standbys(self.join_line, size - 1)
-        return self
+    def set_up(self, size=2, durability=None, with_etcd=True):
+        if not with_etcd:
+            self.init_options.clear()
+        return super().set_up(size, durability)
 
     def agent_view(self, node):
         try:
@@ -74,7 +64,7 @@ class HostsEtcdCluster(WithEtcd, DebianCluster):
 
     def __init__(self, nodes=2, secure=False):
         super().__init__(nodes=nodes, bare=True)
-        self.etcd = self.own_etcd = Etcd.beside(self, secure=secure)
+        self.etcd = Etcd.beside(self, secure=secure)
 
     def set_up(self, durability="auto"):
         self.init_and_join(f"--etcd {self.etcd.urls} --durability {durability}")
@@ -83,3 +73,10 @@ class HostsEtcdCluster(WithEtcd, DebianCluster):
     def agent_view(self, node):
         output = node.shell("curl --silent http://127.0.0.1:9889/view")
         return output.json if output.code == 0 else {}
+
+    def remove(self):
+        try:
+            super().remove()
+        finally:
+            if self.etcd is not None:
+                self.etcd.remove()

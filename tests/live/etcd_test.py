@@ -19,7 +19,7 @@ class BadInput(Scenario):
     def refuse(self, changes, code, cause):
         cluster = self.cluster
         node = cluster.nodes.get("p1") or cluster.add_node()
-        options = {flag: value for flag, value in (cluster.etcd_options | changes).items() if value is not None}
+        options = {flag: value for flag, value in (cluster.init_options | changes).items() if value is not None}
         revision = cluster.etcd.revision()
         output = cluster.pgcm(node, "init", "--yes", *node.options, *(f"{f}={v}" for f, v in options.items()))
         self.assertIn(cause, output.expect(code).out + output.err, output)
@@ -55,7 +55,7 @@ class BadInput(Scenario):
         revision = self.cluster.etcd.revision()
         member.freeze()
         node = self.cluster.nodes.get("p1") or self.cluster.add_node()
-        options = self.cluster.etcd_options | {"--etcd": member.url}
+        options = self.cluster.init_options | {"--etcd": member.url}
         output = self.cluster.pgcm(node, "init", "--yes", *node.options, *(f"{f}={v}" for f, v in options.items()))
         self.assertIn("no answer in time", output.expect(5).err)
         member.thaw()
@@ -116,7 +116,7 @@ class BadInput(Scenario):
 class OneEndpoint(Scenario):
     def make_cluster(self):
         cluster = LocalEtcdCluster(secure=True)
-        cluster.etcd_options["--etcd"] = cluster.etcd.urls.split(",")[0]
+        cluster.init_options["--etcd"] = cluster.etcd.urls.split(",")[0]
         return cluster.set_up()
 
     def test_init_adds_the_other_members(self):

@@ -14,12 +14,7 @@ from waiting import PATIENCE, until
 
 def new_cluster(size):
     """Its name is "main", like that of all others."""
-    cluster = LocalCluster()
-    first = cluster.add_node()
-    line = cluster.init(first)
-    cluster.start_agents(first)
-    cluster.add_standbys(line, size - 1)
-    return cluster
+    return LocalCluster().set_up(size)
 
 
 class SilentHost:

@@ -43,11 +43,25 @@ class LocalNode(Node):
                                     "postgres"), stdin=text).expect(0)
 
 
+class Part:
+    """What a site has beside its nodes, such as Archive or Poolers. It keeps its state in the cluster."""
+
+    def attach(self, cluster):
+        """The cluster has no node yet."""
+
+    def prepare_primary(self, cluster, primary):
+        """After `init`, and before any agent runs."""
+
+    def complete(self, cluster):
+        """All nodes have joined."""
+
+
 class LocalCluster(Cluster):
-    """Empty until init() and join() are called. Run by root, it belongs to the user postgres."""
+    """Empty until set_up(), or init() and join(), are called. Run by root, it belongs to the user postgres."""
     node_type = LocalNode
 
-    def __init__(self):
+    def __init__(self, *parts):
+        self.parts, self.init_options, self.other_servers = parts, {}, []
         self.base = Path(tempfile.mkdtemp(prefix="pgcm-live-"))
         self.base.chmod(0o755)
         self.dir = self.base / "cluster"
@@ -63,6 +77,28 @@ class LocalCluster(Cluster):
             self.owner = "postgres"
             self.become_owner = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"]
             shutil.chown(self.dir, self.owner)
+        for part in parts:
+            part.attach(self)
+
+    def set_up(self, size=3, durability=None):
+        first = self.add_node()
+        first.options += [word for pair in self.init_options.items() for word in pair]
+        self.join_line = self.init(first, durability)
+        for part in self.parts:
+            part.prepare_primary(self, first)
+
+        self.start_agents(first)
+        self.add_standbys(self.join_line, size - 1)
+        for part in self.parts:
+            part.complete(self)
+        return self
+
+    def secret_file(self, name, text, mode=0o600):
+        path = self.dir / name
+        path.write_text(text, encoding="utf-8")
+        path.chmod(mode)
+        shutil.chown(path, self.owner)
+        return path
 
     def use_agents(self, program, environment):
         self.copies[program] = shutil.copy(program, self.base)
@@ -119,3 +155,5 @@ class LocalCluster(Cluster):
         until("the guards end", lambda: not (left := processes_of(self.base)) or signal_all(left, signal.SIGKILL))
         shutil.rmtree(self.base)
         living.remove(self)
+        for server in self.other_servers:
+            server.remove()

@@ -10,11 +10,7 @@ from writer import Writer
 
 class MembershipChange(Scenario):
     def make_cluster(self):
-        cluster = LocalCluster()
-        line = cluster.init(cluster.add_node())
-        cluster.start_agents()
-        cluster.add_standbys(line, 2)
-        return cluster
+        return LocalCluster().set_up()
 
     def stored(self):
         return self.cluster["p1"].value("SELECT c FROM pg_roles, unnest(rolconfig) c WHERE c LIKE 'pgcm.members=%'")

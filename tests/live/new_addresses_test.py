@@ -15,12 +15,7 @@ SEVERAL_CHECKS = 8.0  # seconds; the agent checks a new address every few
 
 class NewAddresses(Scenario):
     def make_cluster(self):
-        cluster = MultihomedCluster(FIRST)
-        first = cluster.add_node()
-        line = cluster.init(first)
-        cluster.start_agents(first)
-        cluster.add_standbys(line, 2)
-        return cluster
+        return MultihomedCluster(FIRST).set_up()
 
     def setUp(self):
         """Each test has its own cluster, whose hosts are all off."""

@@ -7,6 +7,7 @@ import psycopg2
 import psycopg2.extras
 
 from default_cluster import DefaultCluster
+from local_cluster import Part
 from pgbench import APP, APP_PASSWORD, create_application
 from waiting import PATIENCE, Session, until
 
@@ -92,17 +93,21 @@ class Pooler:
             return None
 
 
-class PooledCluster(DefaultCluster):
-    """Three nodes, an application's role and table, and poolers that the cluster controls."""
-    pooler_count = 1
+class Poolers(Part):
+    """An application's role and table, and cluster.poolers, which the agents control."""
 
-    def make_cluster(self):
-        cluster = super().make_cluster()
+    def __init__(self, count):
+        self.count = count
+
+    def complete(self, cluster):
         create_application(cluster.healthy())
-        cluster.poolers = [Pooler(cluster, number + 1) for number in range(self.pooler_count)]
+        cluster.poolers = [Pooler(cluster, number + 1) for number in range(self.count)]
         for pooler in cluster.poolers:
             cluster.pgcm(cluster["p1"], "pooler", "add", pooler.name, pooler.conninfo).expect(0)
-        return cluster
+
+
+class PooledCluster(DefaultCluster):
+    parts = [Poolers(1)]
 
     def setUp(self):
         super().setUp()

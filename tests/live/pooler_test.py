@@ -7,13 +7,13 @@ from unittest import mock
 
 from killed_switchover_test import MORTAL
 from pgbench import APP_PASSWORD, Pgbench
-from pooler import PooledCluster, Pooler
+from pooler import PooledCluster, Pooler, Poolers
 from scenario import main
 from waiting import Session, until
 
 
 class Planned(PooledCluster):
-    pooler_count = 2
+    parts = [Poolers(2)]
 
     def open_transaction(self, pooler):
         session = self.enterContext(Session({**pooler.client, "application_name": "report"}))

@@ -15,12 +15,7 @@ STRICT = {**CALM_LEASE, "sync.mode": '"quorum"', "sync.strict": "true"}
 
 class LostMajority(Scenario):
     def make_cluster(self):
-        cluster = LocalCluster()
-        first = cluster.add_node()
-        self.invitation = cluster.init(first)
-        cluster.start_agents(first)
-        cluster.add_standbys(self.invitation, 2)
-        return cluster
+        return LocalCluster().set_up()
 
     def start_writing(self):
         """Returns the primary, then the standbys."""
@@ -79,7 +74,7 @@ class StandbySurvives(LostMajority):
         self.cluster.former_nodes.append(namesake)
         self.assertIn("pgcm recover", self.cluster.pgcm(survivor, "promote", "--force", "--yes").expect(5).err)
         self.assertIn("no_primary", self.cluster.pgcm(survivor, "remove", lost.name, "--yes").expect(5).err)
-        line = " ".join([*self.invitation.split()[:-1], f"{survivor.host}:{survivor.port}"])
+        line = " ".join([*self.cluster.join_line.split()[:-1], f"{survivor.host}:{survivor.port}"])
         self.assertIn("pgcm recover", self.cluster.join(namesake, line).expect(5).err)
         self.assertIn("their hosts respond", str(self.cluster.status(survivor)["alerts"]))  # on loopback
         election = self.cluster.pgcm(survivor, "elect").expect(5).json

@@ -46,12 +46,7 @@ class ClusterWithHomes(LocalCluster):
 
 class Rotation(DefaultCluster):
     def make_cluster(self):
-        cluster = ClusterWithHomes()
-        first = cluster.add_node()
-        line = cluster.init(first)
-        cluster.start_agents(first)
-        cluster.add_standbys(line, self.size - 1)
-        return cluster
+        return ClusterWithHomes().set_up(self.size)
 
     def setUp(self):
         super().setUp()

@@ -6,7 +6,7 @@ import stat
 import psycopg2
 
 from pgbench import APP, APP_PASSWORD
-from pooler import PooledCluster, Pooler
+from pooler import PooledCluster, Pooler, Poolers
 from scenario import main
 from waiting import Session, until
 
@@ -33,7 +33,7 @@ other = host=127.0.0.1 port=1
 
 
 class SitePooler(PooledCluster):
-    pooler_count = 0
+    parts = [Poolers(0)]
 
     def setUp(self):
         super().setUp()

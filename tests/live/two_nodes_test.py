@@ -9,7 +9,7 @@ from local_cluster import LocalCluster
 from processes import signal_all
 from scenario import Scenario, main
 from waiting import until
-from witness_server import WitnessServer
+from witness_server import WitnessVote
 from writer import Writer
 
 LONGER_THAN_A_LEASE = 10
@@ -135,14 +135,8 @@ class WithWitness(TwoNodes):
     durability = None
 
     def make_cluster(self):
-        cluster = LocalCluster()
-        first = cluster.add_node()
-        line = cluster.init(first, self.durability)
-        cluster.start_agents(first)
-        cluster.add_standbys(line, 1)
-        witness = type(self).third_voter = WitnessServer(first, f"{cluster.subnet}.200")
-        self.addClassCleanup(witness.remove)
-        cluster.pgcm(cluster.healthy(), "witness", "add", "w", witness.conninfo, seconds=120).expect(0)
+        cluster = LocalCluster(WitnessVote()).set_up(2, self.durability)
+        type(self).third_voter = cluster.witness
         return cluster
 
 

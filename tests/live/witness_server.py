@@ -7,6 +7,7 @@ import tempfile
 from pathlib import Path
 
 from cluster import living
+from local_cluster import Part
 from processes import processes_of, run, signal_all
 from waiting import until
 
@@ -100,3 +101,12 @@ class WitnessServer:
             self.kill()
             shutil.rmtree(self.base)
             living.remove(self)
+
+
+class WitnessVote(Part):
+    """cluster.witness votes as "w"."""
+
+    def complete(self, cluster):
+        cluster.witness = WitnessServer(cluster["p1"], f"{cluster.subnet}.200")
+        cluster.other_servers.append(cluster.witness)
+        cluster.pgcm(cluster.healthy(), "witness", "add", "w", cluster.witness.conninfo, seconds=120).expect(0)

@@ -12,12 +12,9 @@ class Witnesses(Scenario):
     """The cases share one cluster, in the order of their names."""
 
     def make_cluster(self):
-        cluster = LocalCluster()
-        first = cluster.add_node()
-        line = cluster.init(first, "auto")  # two_nodes_test.py has the default, whose standby would not ask for votes
-        cluster.start_agents(first)
-        cluster.add_standbys(line, 1)
-        type(self).witness = WitnessServer(first, f"{cluster.subnet}.200")
+        # two_nodes_test.py has the default durability, whose standby would not ask for votes.
+        cluster = LocalCluster().set_up(2, "auto")
+        type(self).witness = WitnessServer(cluster["p1"], f"{cluster.subnet}.200")
         self.addClassCleanup(self.witness.remove)
         return cluster
 
