@@ -8,12 +8,16 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from clients import Clients, overlap
 from debian import NETWORK, DebianCluster
 from loop_disk import LoopDisk
 from newer_servers import bin_dir, place
+from pooled_hosts import POOLER_ADDRESS, PooledHosts
 from processes import run
 from restoring import Restoring
 from scenario import Scenario, main
+from waiting import until
+from witness_server import WitnessServer
 
 COMPARED = ("etc", "var/lib/pgcm", "var/lib/postgresql")
 # The server recovers its own directories from the WAL, which the rows show. The agent refills its reserve, and
@@ -164,7 +168,97 @@ class Settings(AfterSuccess):
         self.assertRegex(self.pgcm(primary, "config", "show", "--json").out, r'"priority": ?177')
         primary = self.survives("config set timing.follow_check_after=47s")
         self.assertRegex(self.pgcm(primary, "config", "show", "--table").out, "follow_check_after.*47s")
+        primary = self.survives("config unset timing.follow_check_after")
+        self.assertNotIn("47s", self.pgcm(primary, "config", "show", "--table").expect(0).out)
         self.survives("rotate --yes")
+
+
+class PlannedWork(AfterSuccess):
+    def make_cluster(self):
+        cluster = PooledHosts(loop_disks=True)
+        cluster.sync_disks()
+        return cluster
+
+    def test_each_command(self):
+        primary = self.survives("pooler remove b1")
+        self.assertNotIn(POOLER_ADDRESS, self.pgcm(primary, "config", "show").expect(0).out)
+        primary = self.survives(f"pooler add b1 'host={POOLER_ADDRESS} port=6432'")
+        self.assertIn(POOLER_ADDRESS, self.pgcm(primary, "config", "show").expect(0).out)
+        self.survives(f"config monitor --yes --address {NETWORK}.60 /etc/opt/monitor.toml")
+        primary = self.survives("restart --yes --rolling")
+
+        standby = next(node for node in self.cluster if node is not primary)
+        for begin, end in ((f"maintenance {standby.name}", f"resume {standby.name}"), ("pause", "resume")):
+            self.cut_after(primary, f"sudo pgcm {begin} --yes --why new-kernel")
+            until(lambda: f"{begin} still holds: {self.pgcm(primary, 'status')}",
+                  lambda: "new-kernel" in self.pgcm(primary, "status").out)
+            self.cut_after(primary, f"sudo pgcm {end}")
+            primary = self.cluster.healthy(120)
+            self.assertNotIn("new-kernel", self.pgcm(primary, "status").expect(0).out)
+
+
+class TwoNodes(AfterSuccess):
+    size = 2
+
+    def test_witness(self):
+        self.set_up()
+        witness = WitnessServer.beside(self.cluster)
+        self.addCleanup(witness.remove)
+        primary = self.survives(f"witness add w '{witness.conninfo}'")
+        self.assertIn(witness.host, self.pgcm(primary, "config", "show").expect(0).out)
+        primary = self.survives("witness remove --yes w")
+        self.assertNotIn(witness.host, self.pgcm(primary, "config", "show").expect(0).out)
+
+
+class WithoutAgents(AfterSuccess):
+    """A failover by script. Debian starts the servers at each boot, so nothing repairs what a command has lost."""
+
+    def make_cluster(self):
+        cluster = DebianCluster(loop_disks=True)
+        cluster.sync_disks()
+        return cluster
+
+    def test_each_step(self):
+        old, new, other = self.cluster
+        until("the standbys stream", self.cluster.is_well)
+        self.write("kept")
+        self.assert_notes(["kept"])
+
+        self.cut_after(new, "sudo pgcm promote --yes --force")
+        until("it starts as a primary", lambda: new.role() == "primary")
+        for node in (old, other):
+            self.cut_after(node, f"sudo pgcm demote --yes --to {new.name}")
+            until(f"{node.name} streams", lambda: new.role() == "primary" and node.name in self.cluster.streaming(new))
+
+        other.sql("ALTER SYSTEM SET primary_conninfo = ''")
+        self.cluster.read_upstream_again(other)
+        until("it is detached", lambda: self.cluster.streaming(new) == [old.name])
+        self.cut_after(other, "sudo pgcm follow")
+        until("the standbys stream", self.cluster.is_well)
+
+        self.cut_after(new, "sudo pgcm sync-standby")
+        self.write("synchronous")
+        self.assertEqual(new.value("SHOW synchronous_standby_names"), "*")
+        self.assert_notes(["kept", "synchronous"])
+
+
+class UnderWrites(AfterSuccess):
+    def test_the_primary_returns_last(self):
+        self.set_up()
+        with Clients(self.cluster, patience=2) as clients:
+            for _ in range(2):  # each host with and without a flushed journal
+                old = self.cluster.healthy(120)
+                clients.wait_rows(50, old)
+                self.cluster.cut_power()
+                for node in self.cluster:
+                    if node is not old:
+                        node.machine.boot()
+                clients.wait_rows(20, self.cluster.wait_primary(old))
+                old.machine.boot()
+            self.cluster.healthy(120)
+        for node in self.cluster:
+            until(lambda: f"{node.name} has all rows: {clients.lost(node)[:5]}", lambda: not clients.lost(node))
+        self.assertEqual(overlap(clients.rows), 0)
 
 
 class Data(AfterSuccess):
@@ -176,6 +270,7 @@ class Data(AfterSuccess):
         self.set_up()
         self.survives("config pgbouncer --output /etc/opt")
         self.survives("backup setup --yes --repository /srv/backup")
+        self.survives("backup now")
         target = self.write("kept")
         kept = self.notes_on(node)
         self.write("discarded")
