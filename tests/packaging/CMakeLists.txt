@@ -1,9 +1,11 @@
-foreach(kind debian rpm image arm64)
-    pgcm_test(packaging_${kind} GROUP packages NEEDS root TIMEOUT 1800 LABELS unconfined
+# pgcm_package_test(KIND LABEL...)
+function(pgcm_package_test kind)
+    pgcm_test(packaging_${kind} GROUP packages NEEDS root TIMEOUT 1800 LABELS ${ARGN}
         COMMAND ${PGCM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py)
-endforeach()
+endfunction()
 
-# These two mostly wait for the disk, and share a fresh Debian that the first one makes.
-set_tests_properties(packaging_debian packaging_rpm PROPERTIES RESOURCE_LOCK fresh_debian)
-# One compiles, and the other runs a cluster.
-set_tests_properties(packaging_arm64 packaging_image PROPERTIES RUN_SERIAL TRUE)
+pgcm_package_test(debian uses:fresh_debian)
+pgcm_package_test(rpm uses:fresh_debian)
+pgcm_package_test(arm64 uses:arm64)
+# The Containerfile under test downloads packages.
+pgcm_package_test(image uses:fresh_debian unconfined quiet)

@@ -11,9 +11,21 @@ SYSTEM = SOURCE / "build/arm64/system"
 TESTS = ["stories", *(f"unit_{room}" for room in ("config", "failover", "http", "model", "output", "preflight"))]
 
 
+def build():
+    must("env", f"PGCM_MIRROR={mirror()}", SOURCE / "packaging/build", "arm64")
+    os.environ.update(CCACHE_BASEDIR=str(SOURCE), CCACHE_NOHASHDIR="1",  # as the presets have it
+                      CCACHE_SLOPPINESS="locale,pch_defines,time_macros")
+    must("cmake", "-DPGCM_TESTS=ON", BUILD)
+    must("cmake", "--build", BUILD, "--target", *TESTS)
+
+
 class Arm64(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        if "PGCM_TEST_PREPARED" not in os.environ:
+            build()
+
     def test_1_package(self):
-        must("env", f"PGCM_MIRROR={mirror()}", SOURCE / "packaging/build", "arm64")
         package, = (SOURCE / "build/packages").glob("pgcm_*_arm64.deb")
         self.assertEqual(must("dpkg-deb", "--field", package, "Architecture"), "arm64\n")
         packed = subprocess.run(["dpkg-deb", "--fsys-tarfile", package], stdout=subprocess.PIPE, check=True).stdout
@@ -24,9 +36,6 @@ class Arm64(unittest.TestCase):
         self.assertRegex(must("qemu-aarch64-static", "-L", SYSTEM, program, "--version"), r"^pgcm \d")
 
     def test_2_tests(self):
-        os.environ.update(CCACHE_BASEDIR=str(SOURCE), CCACHE_NOHASHDIR="1")  # as the presets have it
-        must("cmake", "-DPGCM_TESTS=ON", BUILD)
-        must("cmake", "--build", BUILD, "--target", *TESTS)
         told = must("ctest", "--test-dir", BUILD, "--parallel", 2, "-R", f"^({'|'.join(TESTS)})$")
         self.assertIn(f"100% tests passed, 0 tests failed out of {len(TESTS)}", told)
 

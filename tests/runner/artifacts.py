@@ -3,7 +3,7 @@ import os
 import subprocess
 import sys
 
-from entries import SOURCE, Entry, group_packages, machine_has
+from entries import BUILD, SOURCE, Entry, group_packages, machine_has
 
 PYTHON = [sys.executable, "-B"]
 PREPARE = [*PYTHON, "tests/live/prepare.py"]
@@ -22,6 +22,10 @@ COMMANDS = {
     "debian13_package": ["packaging/build", "deb13"],
     "debian13_image": ["env", "PGCM_TEST_DEBIAN=13", *PREPARE, "image"],
     "sanitizers": ["tests/analysis/sanitizers", "--build"],
+    "fuzzer": ["tests/fuzz/run", "build/release", "--build"],
+    "fresh_debian": [*PYTHON, "tests/packaging/prepare.py", "fresh_debian"],
+    "arm64": [*PYTHON, "tests/packaging/prepare.py", "arm64"],
+    "windows": [*PYTHON, "tests/windows/wine.py"],
 }
 
 
@@ -50,6 +54,6 @@ def prepare(entries: list[Entry]) -> set[str]:
     missing = set()
     for name in sorted({name for entry in runnable for name in used_by(entry)}):
         print(f"preparing {name}")
-        if subprocess.run(COMMANDS[name], cwd=SOURCE).returncode != 0:
+        if subprocess.run(COMMANDS[name], cwd=SOURCE, env=os.environ | {"PGCM_BUILD": str(BUILD)}).returncode != 0:
             missing.add(name)
     return missing

@@ -4,7 +4,7 @@ import unittest
 import zipfile
 from pathlib import Path
 
-from wine import BUILD, SOURCE, OnWindows, must, until
+from wine import BUILD, SOURCE, TESTS, OnWindows, until
 
 CONFIGURATION = """
 [cluster]
@@ -15,14 +15,9 @@ name = "w1"
 conninfo = "host=127.0.0.1"
 """
 
-TESTS = ["stories", *(f"unit_{room}" for room in ("failover", "model", "os", "output", "preflight"))]
-
 
 class Units(OnWindows):
     def test_rooms_without_effects(self):
-        must("cmake", "--preset", "windows", "-DPGCM_TESTS=ON", cwd=SOURCE)
-        must("cmake", "--build", BUILD, "--target", *TESTS)
-        must("cmake", "--preset", "windows", "-DPGCM_TESTS=OFF", cwd=SOURCE)
         for name in TESTS:
             done = self.windows.run("wine", BUILD / f"tests/{'stories/' if name == 'stories' else ''}{name}.exe",
                                     "--gtest_brief=1")
@@ -38,7 +33,6 @@ class Units(OnWindows):
         self.assertIn(r"Z:\none\pgcm.toml: cannot be read", refused.stderr)
 
     def test_packages(self):
-        must(SOURCE / "packaging/build", "windows")
         packed, = (SOURCE / "build/packages").glob("pgcm-*-windows-x64.zip")
         with zipfile.ZipFile(packed) as archive:
             names = {name.partition("/")[2] for name in archive.namelist()}

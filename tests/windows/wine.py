@@ -20,13 +20,14 @@ POSTGRES = BUILD / "postgres"
 # As README says: where libpq is.
 PGCM = POSTGRES / "bin/pgcm.exe"
 LINUX_BIN = Path("/usr/lib/postgresql/15/bin")
+TESTS = ["stories", *(f"unit_{room}" for room in ("failover", "model", "os", "output", "preflight"))]
 
 
 def prepare():
-    """Builds pgcm.exe, and lays PostgreSQL for Windows beside it."""
-    environment = {**os.environ, "CCACHE_BASEDIR": str(SOURCE), "CCACHE_NOHASHDIR": "1"}
-    must("cmake", "--preset", "windows", cwd=SOURCE)
-    must("cmake", "--build", "--preset", "windows", cwd=SOURCE, env=environment)
+    """Builds pgcm.exe, its packages and its unit tests, and lays PostgreSQL for Windows beside it."""
+    must(SOURCE / "packaging/build", "windows")
+    must("cmake", "--preset", "windows", "-DPGCM_TESTS=ON", cwd=SOURCE)
+    must("cmake", "--build", "--preset", "windows", "--target", *TESTS, cwd=SOURCE)
     shutil.copytree(for_windows(), POSTGRES, dirs_exist_ok=True)
     shutil.copy(BUILD / "pgcm.exe", PGCM)
 
@@ -156,9 +157,14 @@ class OnWindows(KeepsLogs, unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        prepare()
+        if "PGCM_TEST_PREPARED" not in os.environ:
+            prepare()
         cls.windows = Windows()
 
     @classmethod
     def tearDownClass(cls):
         cls.windows.end()
+
+
+if __name__ == "__main__":
+    prepare()
