@@ -7,6 +7,7 @@
 # tests/runner schedules by the properties RUN_SERIAL, PROCESSORS and RESOURCE_LOCK, and by these labels:
 #   cluster      starts servers on the default ports
 #   idle         only computes and has no deadlines, so it runs at idle priority
+#   quiet        depends on short timings, so only an idle test runs beside it
 #   disk         has its /tmp on a disk instead of in memory
 #   unconfined   gets no namespaces, because it downloads
 #   uses:NAME    reads that artifact of tests/runner/artifacts.py

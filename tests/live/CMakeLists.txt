@@ -19,6 +19,14 @@ function(pgcm_live_files group)
     endforeach()
 endfunction()
 
+# pgcm_matrix_test(NAME NEED VERSION FILE[:TEST...] [LABEL...]): in the group that the variable `group` names.
+function(pgcm_matrix_test name need version tests)
+    if(version MATCHES "12|14|16")
+        list(APPEND need micromamba)
+    endif()
+    pgcm_live_test(${name} GROUP ${group} NEEDS ${need} COMMAND ${live}/matrix --only ${tests} ${version} LABELS ${ARGN})
+endfunction()
+
 pgcm_live_files(default quickstart defaults bootstrap_schema)
 
 pgcm_live_files(production applications bootstrap guarantee readiness second_primary settings site_settings smart_shutdown
@@ -95,7 +103,8 @@ set(group restore)
 pgcm_planned_test(restore root backup Restore)
 pgcm_planned_test(restore_hosts hosts restore_hosts Failovers NewCluster)
 pgcm_planned_test(restore_power hosts restore_hosts PowerLoss)
-pgcm_live_test(backup_17 GROUP restore NEEDS root COMMAND ${live}/matrix --only backup:Restore:NewCluster 17)
+pgcm_matrix_test(backup_17.Restore root 17 backup:Restore)
+pgcm_matrix_test(backup_17.NewCluster root 17 backup:NewCluster)
 set_tests_properties(live_restore_hosts live_restore_power live_upgrade_power live_rollback_power live_upgrade_methods
     live_upgrade_writes PROPERTIES TIMEOUT 1560)
 
@@ -136,8 +145,7 @@ pgcm_live_files(manual newcomer manual_operations manual_monitoring manual_scrip
 set(group manual)
 pgcm_planned_test(manual_setup hosts manual_setup NewCluster Adoption ByHand)
 pgcm_planned_test(manual_build hosts manual_setup Build)
-# One configures the build directory again, and the writers of the other need both cores.
-set_tests_properties(live_manual_build live_reboot PROPERTIES RUN_SERIAL TRUE)
+set_tests_properties(live_manual_build PROPERTIES RUN_SERIAL TRUE)  # it configures the build directory again
 
 pgcm_live_files(ansible ansible NEEDS hosts)
 set_tests_properties(live_ansible PROPERTIES TIMEOUT 1500)
@@ -152,7 +160,6 @@ endfunction()
 foreach(file reboot shutdown package bootstrap_hosts sudo life ordinary)
     pgcm_debian13_test(debian13 ${file})
 endforeach()
-set_tests_properties(live_debian13_reboot PROPERTIES RUN_SERIAL TRUE)
 foreach(file newcomer manual_operations manual_monitoring manual_scripting)
     pgcm_debian13_test(debian13_manual ${file})
 endforeach()
@@ -179,31 +186,42 @@ endforeach()
 
 # All other groups run on PostgreSQL 15. tests/live/matrix runs any file on any version.
 pgcm_live_files(versions logical NEEDS root)
-foreach(version 12 14 16)
-    pgcm_live_test(matrix_${version} GROUP versions NEEDS root micromamba COMMAND ${live}/matrix --only quick ${version})
-endforeach()
-foreach(version 13 17)
-    pgcm_live_test(matrix_${version} GROUP versions NEEDS root COMMAND ${live}/matrix --only quick ${version})
+set(group versions)
+set(crashes crash Crash.test_host_of_the_primary_dies Crash.test_primary_crashes_and_hands_over
+    Crash.test_primary_crashes_and_is_restarted)
+list(JOIN crashes : crashes)
+foreach(version 12 13 14 16 17)
+    pgcm_matrix_test(matrix_${version}.Privileges root ${version} privileges)
+    pgcm_matrix_test(matrix_${version}.Crash root ${version} ${crashes})
+    pgcm_matrix_test(matrix_${version}.Conflict root ${version} conflict:Conflict.test_second_primary)
+    pgcm_matrix_test(matrix_${version}.Asynchronous root ${version} lease:Asynchronous.test_primary_cut_off quiet)
+    pgcm_matrix_test(matrix_${version}.Witness root ${version} lease:Witness.test_host_killed quiet)
+    pgcm_matrix_test(matrix_${version}.Role root ${version} role quiet)
 endforeach()
 # One command a host, and a former primary that comes back.
-pgcm_live_test(newcomer_versions GROUP versions NEEDS hosts COMMAND ${live}/matrix
-    --only newcomer:Newcomer.test_1_one_command_a_host:Newcomer.test_2_the_primary_is_lost_and_comes_back 13 17 18)
-pgcm_live_test(slots_versions GROUP versions NEEDS root COMMAND ${live}/matrix --only wal_consumers:Slots 17 18)
-pgcm_live_test(after_boot_13 GROUP versions NEEDS root COMMAND ${live}/matrix --only standby_start:AfterBoot 13)
-pgcm_live_test(site_settings_versions GROUP versions NEEDS root COMMAND ${live}/matrix --only site_settings 13 18)
-pgcm_live_test(site_settings_12 GROUP versions NEEDS root micromamba COMMAND ${live}/matrix --only site_settings 12)
+foreach(version 13 17 18)
+    pgcm_matrix_test(newcomer_versions.${version} hosts ${version}
+        newcomer:Newcomer.test_1_one_command_a_host:Newcomer.test_2_the_primary_is_lost_and_comes_back)
+endforeach()
+foreach(version 17 18)
+    pgcm_matrix_test(slots_versions.${version} root ${version} wal_consumers:Slots)
+endforeach()
+foreach(version 13 18)
+    pgcm_matrix_test(site_settings_versions.${version} root ${version} site_settings)
+endforeach()
+pgcm_matrix_test(site_settings_12 root 12 site_settings)
+pgcm_matrix_test(after_boot_13 root 13 standby_start:AfterBoot)
 # Where everybody may create in schema public, and pgcm's role is a superuser.
-pgcm_live_test(hostile_schema_13 GROUP versions NEEDS root COMMAND ${live}/matrix --only hostile_schema 13)
-
-# Their timings are the shortest that are legal, and are to hold on two cores.
-set_tests_properties(live_lease live_partition live_role live_matrix_12 live_matrix_13 live_matrix_14 live_matrix_16
-    live_matrix_17 live_logical live_hung live_switchover live_killed_switchover_majority PROPERTIES RUN_SERIAL TRUE)
+pgcm_matrix_test(hostile_schema_13 root 13 hostile_schema)
 
 # pgcm_live_label(LABEL NAME...)
 function(pgcm_live_label label)
     list(TRANSFORM ARGN PREPEND live_ OUTPUT_VARIABLE tests)
     set_property(TEST ${tests} APPEND PROPERTY LABELS ${label})
 endfunction()
+# Their timings are the shortest that are legal, and are to hold on two cores.
+pgcm_live_label(quiet lease partition role logical hung switchover killed_switchover_majority)
+pgcm_live_label(quiet reboot debian13_reboot)  # their writers need both cores
 pgcm_live_label(uses:previous_release admin_hosts upgrade)
 pgcm_live_label(uses:last_of_0_1 mixed_releases)
 pgcm_live_label(uses:latest_release latest_release)

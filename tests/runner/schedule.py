@@ -1,7 +1,7 @@
 """Turns entries into one queue for ctest, which starts the longest entry that fits the free share of the cores.
 
 A core has ten slots, and an entry takes as many as it has kept busy before. One entry at idle priority runs beside them
-in a slot of its own. Those that must run alone come last.
+in a slot of its own. The quiet ones come last, and take all other slots.
 """
 import dataclasses
 import json
@@ -17,7 +17,8 @@ from results import Results
 
 SLOTS_PER_CORE = 10
 UTILIZATION = 0.85  # the rest is for bursts, such as several initdb at once
-FEWEST_SLOTS = 4
+FEWEST_SLOTS = 2
+SLOTS = len(os.sched_getaffinity(0)) * SLOTS_PER_CORE
 
 
 def estimate(entry: Entry) -> tuple[float, float]:
@@ -30,7 +31,9 @@ def estimate(entry: Entry) -> tuple[float, float]:
 def properties(entry: Entry, wall: float, cpu: float) -> dict[str, object]:
     load = cpu / max(wall, 0.1)
     cores = min(load / UTILIZATION, math.ceil(load))  # one busy thread has no bursts
-    slots, cost, locks = max(FEWEST_SLOTS, round(cores * SLOTS_PER_CORE)), 2 + wall, list(entry.locks)
+    slots, cost, locks = min(max(FEWEST_SLOTS, round(cores * SLOTS_PER_CORE)), SLOTS), 2 + wall, list(entry.locks)
+    if "quiet" in entry.labels:
+        slots, cost = SLOTS, 1.5
     if "idle" in entry.labels:
         slots, cost = 1, 100_000 + cpu
         locks.append("idle")
@@ -63,5 +66,4 @@ def run_queue(entries: list[Entry], results: Results) -> None:
     folder = results.root / "queue"
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "CTestTestfile.cmake").write_text("".join(lines))
-    slots = len(os.sched_getaffinity(0)) * SLOTS_PER_CORE + 1
-    subprocess.run(["ctest", "--parallel", str(slots), "--output-on-failure"], cwd=folder)
+    subprocess.run(["ctest", "--parallel", str(SLOTS + 1), "--output-on-failure"], cwd=folder)

@@ -96,6 +96,15 @@ class Queue(unittest.TestCase):
         self.assertEqual(self.trace(), ["long", "end", "short", "end", "alone", "end"])
         self.assertNotEqual(Results(self.source).times()["long"][0], walls["long"])
 
+    def test_only_an_idle_entry_runs_beside_a_quiet_one(self):
+        (self.source / "tests/times.txt").write_text("quiet 90 1\nwaiting 10 0.1\n")
+        status, text = self.run_all(self.entry("quiet", "echo quiet >>trace", "quiet"),
+                                    self.entry("waiting", "sleep 1; echo waiting >>trace"),
+                                    self.entry("computes", "until grep quiet trace; do sleep 0.1; done", "idle",
+                                               timeout=10))
+        self.assertEqual(status, 0, text)
+        self.assertEqual(self.trace(), ["waiting", "quiet"])
+
     def test_idle_priority(self):
         self.assertEqual(self.run_all(self.entry("computes", "chrt -p $$ | grep SCHED_IDLE", "idle"))[0], 0)
 
