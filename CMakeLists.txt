@@ -11,6 +11,7 @@ option(PGCM_WERROR "treat warnings as errors" ON)
 include(GNUInstallDirs)
 include(cmake/libraries.cmake)
 include(cmake/rooms.cmake)
+include(cmake/precompiled_headers.cmake)
 
 # One static library a room; what a room may see is what it links.
 pgcm_room(model)
@@ -49,11 +50,10 @@ set_target_properties(pgcm PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DI
 # Starting is most of what a short command costs: libstdc++ as a shared library has 4,000 symbols to be looked up then.
 target_link_options(pgcm PRIVATE $<$<CONFIG:Release>:-static-libstdc++ -Wl,-O1 -Wl,--gc-sections>)
 
+pgcm_share_headers(pgcm_agent_headers "" pgcm_agent pgcm_http pgcm_monitor pgcm_node pgcm_os pgcm_output pgcm_postgres)
 # These run once per command or spend their time waiting for servers; -O2 would only lengthen the build.
-foreach(target pgcm pgcm_bootstrap pgcm_commands pgcm_config pgcm_etcd pgcm_operation pgcm_preflight pgcm_server
-        pgcm_upgrade pgcm_backup)
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
-endforeach()
+pgcm_share_headers(pgcm_command_headers $<$<CONFIG:Release>:-O1> pgcm pgcm_backup pgcm_bootstrap pgcm_commands
+    pgcm_config pgcm_etcd pgcm_operation pgcm_preflight pgcm_server pgcm_upgrade)
 
 include(cmake/install.cmake)
 include(cmake/package.cmake)

@@ -6,6 +6,7 @@
 #include "exit.hpp"
 #include "failover/alerts.hpp"
 #include "failover/decide.hpp"
+#include "model/json_reader.hpp"
 #include "moment.hpp"
 #include "node/disk_writer.hpp"
 #include "os/files.hpp"
@@ -59,9 +60,9 @@ std::string explanation(const output::JournalRecord& record, std::string_view li
     const bool same = replay_record(record, line).same();
     if (!options.for_people()) {
         Json document{{"schema", "pgcm.explanation/1"}, {"number", number}, {"decided_again_the_same", same}};
-        document["record"] = Json::parse(output::write_record(record));
+        document["record"] = read_ordered_json(output::write_record(record));
         document["decision"] =
-            Json::parse(output::decision_json(record.decision, record.view.at, output::Layout::line));
+            read_ordered_json(output::decision_json(record.decision, record.view.at, output::Layout::line));
         return document.dump(2, ' ', true);
     }
     const auto style = options.style();
@@ -106,7 +107,7 @@ Result<int> tell_one(const HistoryFlags& flags, const Options& options) {
 
 // What the hooks are called with may hold addresses and tokens of other services.
 Json configuration_for_strangers(const config::Config& config) {
-    auto json = Json::parse(config::show_json(config));
+    auto json = read_ordered_json(config::show_json(config));
     for (auto& [name, value] : json["hooks"].items())
         if (value.is_array() || value.is_string()) value = value.empty() ? Json(nullptr) : Json("(configured)");
     return json;

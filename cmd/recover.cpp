@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "options.hpp"
 #include "output/json.hpp"
 
@@ -37,8 +38,7 @@ Result<int> recover(const ChangeOptions& flags, const Options& options) {
     if (!done) return fail(done.error());
     if (options.for_people()) return tell_steps(done->report, options);
 
-    auto document =
-        nlohmann::ordered_json::parse(output::operation_json("recover", done->report, {}, output::Layout::line));
+    auto document = read_ordered_json(output::operation_json("recover", done->report, {}, output::Layout::line));
     if (done->summary) document["plan"] = recovery_plan_json(*done->summary);
     return print(document.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
 }

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "failover/decide.hpp"
+#include "model/json_reader.hpp"
 #include "output/json.hpp"
 
 namespace pgcm::cmd {
@@ -37,8 +38,8 @@ output::Replayed replay_record(const output::JournalRecord& record, std::string_
                           failover::decide(record.view, record.state, record.policy)};
     if (turn.same()) return turn;
 
-    const auto current = ordered_json::parse(output::decision_json(turn.again, turn.at, output::Layout::line));
-    if (agrees(ordered_json::parse(line).at("decision"), current)) turn.recorded = turn.again;
+    const auto current = read_ordered_json(output::decision_json(turn.again, turn.at, output::Layout::line));
+    if (agrees(read_ordered_json(line).at("decision"), current)) turn.recorded = turn.again;
     return turn;
 }
 

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "model/slot_names.hpp"
 #include "output/units.hpp"
 
@@ -39,7 +40,7 @@ std::string archive_position_document(const ArchivePosition& position) {
 }
 
 ArchivePosition parse_archive_position(const std::string& document) try {
-    const auto parsed = nlohmann::json::parse(document);
+    const auto parsed = read_json(document);
     if (parsed.at("schema").get<std::string>() != archive_position_schema) return {};
 
     const auto time_in = [](const nlohmann::json& value) { return parse_time(value.get<std::string>()).value(); };

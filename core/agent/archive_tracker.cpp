@@ -7,6 +7,7 @@
 #include <boost/lexical_cast/try_lexical_convert.hpp>
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "node/child_call.hpp"
 #include "node/local_node.hpp"
 #include "node/state_store.hpp"
@@ -111,7 +112,7 @@ asio::awaitable<void> ArchiveTracker::archive_backlog(Observation primary, Lsn b
         co_return;
     }
 
-    const auto result = nlohmann::json::parse(*answer).get<server::BacklogResult>();
+    const auto result = read_json(*answer).get<server::BacklogResult>();
     record(result, primary, request.from, begin);
     const bool has_refusals = result.is_at_end && result.error.empty() && caught_up_on_ != primary.timeline;
     if (has_refusals && !archived_at_refusal_) archived_at_refusal_ = co_await count_archived();

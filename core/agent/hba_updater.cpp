@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/source_addresses.hpp"
+#include "model/json_reader.hpp"
 #include "node/admin/key.hpp"
 #include "node/child_call.hpp"
 #include "node/privileges.hpp"
@@ -221,7 +222,7 @@ asio::awaitable<bool> HbaUpdater::apply(node::HbaBlock block) {
     };
     const auto output = co_await in_child(rewrite);
     if (!output) co_return false;
-    const auto rewritten = nlohmann::json::parse(*output);
+    const auto rewritten = read_json(*output);
     rewritten.at("peers").get_to(peer_addresses_);
     source_addresses_ = node::source_addresses_towards(peer_addresses_);
     if (!rewritten.at("reload").get<bool>()) co_return true;

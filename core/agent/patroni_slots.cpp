@@ -3,12 +3,13 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::agent {
 
 SlotLedger with_patroni_slots(SlotLedger ledger, const std::string& settings) {
-    const auto parsed = nlohmann::json::parse(settings, nullptr, false);
+    const auto parsed = read_json(settings, IfMalformed::discard);
     for (const char* key : {"slots", "permanent_slots", "permanent_replication_slots"}) {
         if (!parsed.contains(key) || !parsed.at(key).is_object()) continue;
         for (const auto& slot : parsed.at(key).items()) ledger[slot.key()] = {SlotOrigin::copy};

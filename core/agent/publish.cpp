@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "failover/manual_checks.hpp"
+#include "model/json_reader.hpp"
 #include "output/json.hpp"
 
 namespace pgcm::agent {
@@ -49,7 +50,7 @@ std::string change_key(const TurnResult& turn) {
 
 std::string turn_line(const TurnResult& turn) {
     const auto embedded = [](const std::string& document) {
-        auto parsed = ordered_json::parse(document);
+        auto parsed = read_ordered_json(document);
         parsed.erase("schema");
         return parsed;
     };

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/patroni_slots.hpp"
+#include "model/json_reader.hpp"
 
 namespace pgcm::agent {
 
@@ -82,7 +83,7 @@ std::string slot_ledger_document(const SlotLedger& ledger) {
 }
 
 SlotLedger parse_slot_ledger(const std::string& document) try {
-    const auto parsed = nlohmann::json::parse(document);
+    const auto parsed = read_json(document);
     if (parsed.at("schema").get<std::string>() != slot_ledger_schema) return {};
 
     SlotLedger ledger;

@@ -6,6 +6,7 @@
 #include "backup/commands.hpp"
 #include "backup/side_copy.hpp"
 #include "bootstrap/programs.hpp"
+#include "model/json_reader.hpp"
 #include "node/journal_writer.hpp"
 #include "node/local_node.hpp"
 #include "operation/blocking_cluster.hpp"
@@ -289,7 +290,7 @@ Result<OperationReport> run_drill_in(const std::string& directory, const Setting
 }
 
 std::optional<Drill> last_drill(const std::string& state_dir) try {
-    const auto document = nlohmann::json::parse(read_file(drill_path(state_dir)).value().value());
+    const auto document = read_json(read_file(drill_path(state_dir)).value().value());
     const auto duration = [&](const char* key) { return milliseconds{document.at(key).get<std::int64_t>()}; };
     return Drill{parse_time(document.at("at").get<std::string>()).value(), document.at("target"),
                  duration("restore_ms"), duration("recovery_ms"), duration("check_ms")};

@@ -9,6 +9,7 @@
 
 #include "backup/backup_worker.hpp"
 #include "bootstrap/programs.hpp"
+#include "model/json_reader.hpp"
 #include "upgrade/node_check.hpp"
 #include "upgrade/programs.hpp"
 #include "upgrade/workers.hpp"
@@ -112,9 +113,8 @@ Result<std::string> execute_upgrade_order(const config::Config& config, const st
     if (auto stored = store_own_systems(config, upgraded_systems(config)); !stored) return fail(stored.error());
 
     auto answer = upgrade::execute_order(config, order);
-    if (!answer || nlohmann::json::parse(order).at("order").get<std::string>() != name_of(upgrade::Order::check))
-        return answer;
-    auto check = nlohmann::json::parse(*answer).get<upgrade::NodeCheck>();
+    if (!answer || read_json(order).at("order").get<std::string>() != name_of(upgrade::Order::check)) return answer;
+    auto check = read_json(*answer).get<upgrade::NodeCheck>();
     check_backup_tool(config, check);
     return json_text(check);
 }

@@ -13,6 +13,7 @@
 #include "backup/side_copy.hpp"
 #include "backup/takeover.hpp"
 #include "bootstrap/programs.hpp"
+#include "model/json_reader.hpp"
 #include "node/child_call.hpp"
 #include "node/cipher.hpp"
 #include "os/blocking.hpp"
@@ -167,7 +168,7 @@ Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap:
         });
     });
     if (!found) return fail(found.error());
-    const auto document = nlohmann::json::parse(*found);
+    const auto document = read_json(*found);
     const auto plan = document.at("plan").get<RestorePlan>();
     const auto installation = bootstrap::find_installation(std::to_string(plan.backup.version));
     if (!installation) return fail(installation.error());

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "bootstrap/sql.hpp"
+#include "model/json_reader.hpp"
 #include "node/admin/key.hpp"
 #include "node/cipher.hpp"
 #include "node/rotation.hpp"
@@ -87,7 +88,7 @@ Result<ServerState> read_server_state(const bootstrap::HostServer& server) try {
                            std::stoull(row.at(2)),
                            timeline_of_wal_file(row.at(3)).value(),
                            row.at(4).empty() ? std::nullopt : std::optional{time_of_microseconds(row.at(4))},
-                           nlohmann::json::parse(row.at(5)).get<Tablespaces>(),
+                           read_json(row.at(5)).get<Tablespaces>(),
                            time_of_microseconds(row.at(6)),
                            row.at(7) == "t",
                            row.at(8),
@@ -122,7 +123,7 @@ Result<StoredSettings> read_from_cluster(const config::Config& config, const boo
 
     const auto text = decrypt_settings(config.state_dir, row->at(1));
     if (!text) return fail("this host's admin key does not open the backup settings", node::admin_key_hint);
-    return StoredSettings{std::stoll(row->at(0)), nlohmann::json::parse(*text).get<Settings>()};
+    return StoredSettings{std::stoll(row->at(0)), read_json(*text).get<Settings>()};
 } catch (const std::exception& error) {
     return fail(std::string{"could not parse the backup settings: "} + error.what(),
                 "install the same version on all hosts");
@@ -131,7 +132,7 @@ Result<StoredSettings> read_from_cluster(const config::Config& config, const boo
 Result<StoredSettings> read_applied(const std::string& state_dir) try {
     return read_file(applied_path(state_dir)).map([](const std::optional<std::string>& text) {
         if (!text) return StoredSettings{};
-        const auto document = nlohmann::json::parse(*text);
+        const auto document = read_json(*text);
         return StoredSettings{document.at("version"), document.at("settings").get<Settings>()};
     });
 } catch (const nlohmann::json::exception&) {

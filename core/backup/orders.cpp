@@ -4,6 +4,7 @@
 #include "backup/inspection.hpp"
 #include "backup/major_upgrade.hpp"
 #include "backup/restore_host.hpp"
+#include "model/json_reader.hpp"
 #include "node/backup_status.hpp"
 #include "node/workers.hpp"
 #include "operation/store.hpp"
@@ -176,11 +177,11 @@ Result<json> send_order(upgrade::OrderClient& agents, const NodeName& node, Orde
 }
 
 bool is_backup_order(const std::string& order) {
-    return json::parse(order, nullptr, false).contains(order_key);
+    return read_json(order, IfMalformed::discard).contains(order_key);
 }
 
 Result<std::string> execute_backup_order(const config::Config& config, const std::string& order) try {
-    return BackupOrderHandler{config, json::parse(order)}.execute().map(json_text);
+    return BackupOrderHandler{config, read_json(order)}.execute().map(json_text);
 } catch (const std::exception& error) {
     return fail(std::string{"could not parse the order: "} + error.what(), "install the same version on all hosts");
 }

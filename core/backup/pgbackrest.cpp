@@ -8,6 +8,7 @@
 #include "backup/pgbackrest_output.hpp"
 #include "backup/retention.hpp"
 #include "bootstrap/programs.hpp"
+#include "model/json_reader.hpp"
 #include "node/cipher.hpp"
 #include "os/clock.hpp"
 #include "os/file_transfer.hpp"
@@ -259,7 +260,7 @@ class PgBackRest final : public Repository {
             return fail(text.error().code, text.error().what,
                         "check that pgbackrest is installed, and reaches the repository");
 
-        const auto document = nlohmann::json::parse(*text, nullptr, false);
+        const auto document = read_json(*text, IfMalformed::discard);
         if (!document.is_array() || document.empty() || !document.front().is_object())
             return fail(ErrorCode::failed, "could not parse the answer of `pgbackrest info`",
                         "if the repository is encrypted, give its cipher and passphrase with --options");

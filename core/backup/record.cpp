@@ -1,6 +1,7 @@
 #include "backup/record.hpp"
 
 #include <nlohmann/json.hpp>
+#include "model/json_reader.hpp"
 
 namespace pgcm::backup {
 namespace {
@@ -23,7 +24,7 @@ NodeName node_in(const nlohmann::json& value) {
 
 Result<std::optional<RestoreRecord>> load_restore_record(const std::string& state_dir) try {
     return read_file(restore_record_path(state_dir)).map([](const std::optional<std::string>& text) {
-        return text ? std::optional{nlohmann::json::parse(*text).get<RestoreRecord>()} : std::nullopt;
+        return text ? std::optional{read_json(*text).get<RestoreRecord>()} : std::nullopt;
     });
 } catch (const std::exception& error) {
     return fail("could not parse " + restore_record_path(state_dir) + ": " + error.what());

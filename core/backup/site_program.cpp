@@ -5,6 +5,7 @@
 
 #include "backup/repository.hpp"
 #include "bootstrap/programs.hpp"
+#include "model/json_reader.hpp"
 #include "node/cipher.hpp"
 
 namespace pgcm::backup {
@@ -99,7 +100,7 @@ class SiteProgram final : public Repository {
     template <class Read>
     Result<std::invoke_result_t<Read, nlohmann::json>> list(Read read) const try {
         return long_output_of(call({"list"}), work_dir_).map([&](const std::string& text) {
-            return read(nlohmann::json::parse(text));
+            return read(read_json(text));
         });
     } catch (const std::exception& error) {
         return fail(fmt::format("could not parse the answer of `{} list`: {}", program_, error.what()),

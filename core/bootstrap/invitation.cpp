@@ -1,6 +1,7 @@
 #include "bootstrap/invitation.hpp"
 
 #include <nlohmann/json.hpp>
+#include "model/json_reader.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
@@ -29,7 +30,7 @@ std::string seal(const Invitation& invitation, const std::string& code) {
 Result<Invitation> unseal(const std::string& sealed, const std::string& code) try {
     const auto text = node::decrypt("seal", code, sealed);
     if (!text) return fail(ErrorCode::refused, "could not decrypt the invitation with this code", new_invitation_hint);
-    const auto document = nlohmann::json::parse(*text);
+    const auto document = read_json(*text);
     if (document.at("schema") != schema)
         return fail(ErrorCode::refused, "the invitation is from another version of pgcm",
                     "install the same version on all hosts");

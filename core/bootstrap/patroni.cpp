@@ -6,6 +6,7 @@
 
 #include "bootstrap/debian_units.hpp"
 #include "bootstrap/sql.hpp"
+#include "model/json_reader.hpp"
 #include "os/host_shutdown.hpp"
 
 namespace pgcm::bootstrap {
@@ -19,7 +20,7 @@ std::string patroni_cache_of(const HostServer& server) {
 bool patroni_is_paused(const HostServer& server) {
     const AsOwner owner{server.data_dir};
     const auto text = read_file(patroni_cache_of(server)).value_or("").value_or("");
-    const auto settings = nlohmann::json::parse(text, nullptr, false);
+    const auto settings = read_json(text, IfMalformed::discard);
     return settings.contains("pause") && settings.at("pause") == true;
 }
 

@@ -12,6 +12,7 @@
 #include "config/subcommands.hpp"
 #include "config/transition.hpp"
 #include "config/values.hpp"
+#include "model/json_reader.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::config {
@@ -134,7 +135,7 @@ std::string members_document(const Members& members, const std::string& cluster)
 std::optional<Members> kept_members(const std::string& state_dir, const std::string& cluster) try {
     const auto text = pgcm::read_file(members_path(state_dir));
     if (!text || !*text) return std::nullopt;
-    const auto document = nlohmann::json::parse(**text);
+    const auto document = read_json(**text);
     if (document.at("schema") != schema || document.at("cluster") != cluster) return std::nullopt;
     const auto edition = parse_edition(document.at("edition").get<std::string>());
     return edition ? std::optional(Members{*edition, document.at("toml")}) : std::nullopt;

@@ -9,6 +9,7 @@
 
 #include "config/load.hpp"
 #include "config/values.hpp"
+#include "model/json_reader.hpp"
 #include "os/files.hpp"
 #include "os/lock.hpp"
 
@@ -114,7 +115,7 @@ Members with_verified_moves(Members members, const Config& stored, const Moves& 
 Moves read_moves(const std::string& state_dir) try {
     const auto text = pgcm::read_file(moves_path(state_dir));
     if (!text || !*text) return {};
-    const auto document = nlohmann::json::parse(**text);
+    const auto document = read_json(**text);
     if (document.at("schema") != moves_schema) return {};
 
     Moves moves;

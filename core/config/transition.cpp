@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "config/etcd.hpp"
+#include "model/json_reader.hpp"
 
 namespace pgcm::config {
 namespace {
@@ -53,7 +54,7 @@ std::optional<Transition> transition_of(const Members& members) try {
     const auto text = annotation(members, transition_prefix);
     if (!text) return std::nullopt;
 
-    const auto value = nlohmann::json::parse(*text);
+    const auto value = read_json(*text);
     Transition transition{read_member_name(value.at("primary")), read_sync_rules(value.at("on_primary")),
                           read_sync_rules(value.at("on_standbys")),
                           milliseconds{value.at("standby_ttl_ms").get<std::int64_t>()}};
@@ -88,7 +89,7 @@ std::optional<Witness> proposed_witness(const Members& members) try {
     const auto text = annotation(members, proposal_prefix);
     if (!text) return std::nullopt;
 
-    const auto value = nlohmann::json::parse(*text);
+    const auto value = read_json(*text);
     return Witness{read_member_name(value.at("name")),
                    Conninfo::parse(value.at("conninfo").get<std::string>()).value()};
 } catch (const std::exception&) {
@@ -102,7 +103,7 @@ Members with_proposed_witness(Members members, const std::optional<Witness>& wit
 }
 
 std::vector<std::string> proposed_etcd(const Members& members) try {
-    std::vector<std::string> urls = nlohmann::json::parse(annotation(members, etcd_proposal_prefix).value_or("[]"));
+    std::vector<std::string> urls = read_json(annotation(members, etcd_proposal_prefix).value_or("[]"));
     const auto is_valid = [](const std::string& url) { return parse_etcd_endpoint(url).has_value(); };
     return std::ranges::all_of(urls, is_valid) ? urls : std::vector<std::string>{};
 } catch (const std::exception&) {
@@ -127,7 +128,7 @@ Members with_etcd_votes(Members members, int votes) {
 
 std::vector<Pooler> poolers_of(const Members& members) try {
     std::vector<Pooler> poolers;
-    for (const auto& value : nlohmann::json::parse(annotation(members, poolers_prefix).value_or("[]")))
+    for (const auto& value : read_json(annotation(members, poolers_prefix).value_or("[]")))
         poolers.push_back({read_member_name(value.at("name")),
                            Conninfo::parse(value.at("conninfo").get<std::string>()).value(), true});
     return poolers;

@@ -7,6 +7,7 @@
 
 #include "config/members.hpp"
 #include "config/values.hpp"
+#include "model/json_reader.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::config {
@@ -27,7 +28,7 @@ Result<UpgradedPaths> read_upgraded_paths(const Config& config) try {
     if (!text && !refusal(upgraded_paths_file(config), to_read)) return fail(text.error());
     if (!text || !*text) return UpgradedPaths{};
 
-    const auto document = nlohmann::json::parse(**text);
+    const auto document = read_json(**text);
     return UpgradedPaths{{document.at("data_dir"), document.at("bin_dir"), document.at("config_file")},
                          document.at("replaces").get<std::set<std::string>>()};
 } catch (const nlohmann::json::exception&) {

@@ -15,6 +15,7 @@
 #include <iomanip>
 #include <sstream>
 
+#include "model/json_reader.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::etcd {
@@ -140,7 +141,7 @@ std::string excerpt(const std::string& text) {
 }
 
 Answer<Response> read_response(const HttpResponse& response) {
-    auto body = nlohmann::json::parse(response.body(), nullptr, false);
+    auto body = read_json(response.body(), IfMalformed::discard);
     // A streaming call, such as lease/keepalive, wraps its result or its error.
     for (const char* wrapper : {"result", "error"})
         if (body.is_object() && body.contains(wrapper) && body[wrapper].is_object())

@@ -4,6 +4,7 @@
 
 #include <boost/algorithm/string/replace.hpp>
 #include <boost/beast/core/detail/base64.hpp>
+#include "model/json_reader.hpp"
 
 namespace pgcm::etcd {
 namespace {
@@ -33,7 +34,7 @@ tl::unexpected<Failure> invalid_response() {
 }
 
 std::optional<failover::EtcdEntry> parse_entry(const std::string& text) try {
-    const auto value = json::parse(text);
+    const auto value = read_json(text);
     const auto name = [&](const char* field) { return NodeName::make(value.at(field).get<std::string>()).value(); };
 
     failover::EtcdEntry entry{name("node")};

@@ -52,11 +52,10 @@ std::optional<std::string> first(std::string_view target, const Wanted& wanted) 
     if (mark == std::string_view::npos) return std::nullopt;
     target.remove_prefix(mark + 1);
     while (!target.empty()) {
-        const auto end = std::min(target.find('&'), target.size());
-        const auto pair = target.substr(0, end);
+        const std::string_view pair{target.begin(), std::ranges::find(target, '&')};
         const auto equals = std::min(pair.find('='), pair.size());
         if (wanted(decoded(pair.substr(0, equals)))) return decoded(pair.substr(std::min(equals + 1, pair.size())));
-        target.remove_prefix(std::min(end + 1, target.size()));
+        target.remove_prefix(std::min(pair.size() + 1, target.size()));
     }
     return std::nullopt;
 }

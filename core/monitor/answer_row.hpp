@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include "model/json_reader.hpp"
 
 namespace pgcm::monitor {
 
@@ -12,10 +13,10 @@ using nlohmann::json;
 // Settings and pg_hba.conf may name a role or a database in any encoding, and the server passes such bytes on
 // unchecked. They become U+FFFD.
 inline json parse_answer(std::string_view text) {
-    if (auto parsed = json::parse(text, nullptr, false); !parsed.is_discarded()) return parsed;
+    if (auto parsed = read_json(text, IfMalformed::discard); !parsed.is_discarded()) return parsed;
 
     const auto quoted = json(std::string{text}).dump(-1, ' ', false, json::error_handler_t::replace);
-    return json::parse(json::parse(quoted).get<std::string>());
+    return read_json(read_json(quoted).get<std::string>());
 }
 
 template <class T>

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "node/disk_writer.hpp"
 
 namespace pgcm::node {
@@ -18,7 +19,7 @@ std::string backup_status_path(const std::string& state_dir) {
 std::optional<BackupStatus> load_backup_status(const std::string& state_dir) try {
     const auto text = read_file(backup_status_path(state_dir));
     if (!text) return std::nullopt;
-    const auto document = nlohmann::json::parse(*text);
+    const auto document = read_json(*text);
     if (document.at("schema").get<std::string>() != backup_status_schema) return std::nullopt;
 
     return BackupStatus{parse_time(document.at("next_run").get<std::string>()).value(),

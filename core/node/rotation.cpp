@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "node/admin/key.hpp"
 #include "node/admission.hpp"
 #include "node/child_call.hpp"
@@ -62,7 +63,7 @@ std::string seal_secrets(const Secrets& next, const std::string& previous_key) {
 std::optional<Secrets> unseal_secrets(const std::string& sealed, const std::string& previous_key) try {
     const auto text = decrypt(secrets_purpose, previous_key, sealed);
     if (!text) return std::nullopt;
-    return secrets_in(nlohmann::json::parse(*text));
+    return secrets_in(read_json(*text));
 } catch (const std::exception&) {
     return std::nullopt;
 }
@@ -114,7 +115,7 @@ LocalSecrets unpack_secrets(const std::string& packed) {
 Result<std::optional<Rotation>> read_rotation(const std::string& state_dir) try {
     return pgcm::read_file(rotation_path(state_dir)).map([](const auto& text) -> std::optional<Rotation> {
         if (!text) return std::nullopt;
-        const auto document = nlohmann::json::parse(*text);
+        const auto document = read_json(*text);
         return Rotation{secrets_in(document.at("previous")), secrets_in(document.at("next"))};
     });
 } catch (const std::exception&) {

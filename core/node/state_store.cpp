@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "failover/update_state.hpp"
+#include "model/json_reader.hpp"
 #include "node/disk_writer.hpp"
 #include "os/files.hpp"
 #include "os/ownership.hpp"
@@ -82,7 +83,7 @@ Result<void> prepare_state_dir(const std::string& directory) {
 }
 
 std::string state_document(const State& state, const std::string& boot) {
-    auto document = ordered_json::parse(output::write_state(state, boot_began, output::Layout::line));
+    auto document = read_ordered_json(output::write_state(state, boot_began, output::Layout::line));
     document["boot_id"] = boot;
     return document.dump(2) + "\n";
 }
@@ -101,7 +102,7 @@ Remembered load_state(const std::string& directory, const std::string& boot) {
     if (!text) return {lost, text.error().what};
     auto state = output::read_state(*text, boot_began);
     if (!state) return {lost, state_path(directory) + ": " + state.error().what};
-    const auto document = ordered_json::parse(*text, nullptr, false);
+    const auto document = read_ordered_json(*text, IfMalformed::discard);
     const auto written_in = document.find("boot_id");
     const bool same_boot = !boot.empty() && written_in != document.end() && *written_in == boot;
     state->operation.reset();
@@ -133,7 +134,7 @@ std::string lease_document(const LeaseFileContent& file, const std::string& boot
 LeaseFileContent load_lease_file(const std::string& directory, const std::string& boot) try {
     const auto text = read_file(directory + "/lease.json");
     if (!text || boot.empty()) return {};
-    const auto document = ordered_json::parse(*text);
+    const auto document = read_ordered_json(*text);
     if (document.at("schema") != "pgcm.lease/1") return {};
     LeaseFileContent file;
     file.record.ttl = milliseconds{document.value("ttl_ms", std::int64_t{0})};
@@ -175,7 +176,7 @@ Result<void> sync_lease_file(const std::string& directory) {
 std::optional<WallTime> read_resume_marker(const std::string& state_dir) try {
     const auto text = read_file(state_dir + "/resumed.json");
     if (!text) return std::nullopt;
-    const auto document = nlohmann::json::parse(*text);
+    const auto document = read_json(*text);
     if (document.at("schema") != "pgcm.resumed/1") return std::nullopt;
     const auto pause = postgres::parse_pause(document.at("pause").dump());
     return pause ? std::optional(pause->since) : std::nullopt;
@@ -185,7 +186,7 @@ std::optional<WallTime> read_resume_marker(const std::string& state_dir) try {
 
 Result<void> write_resume_marker(const std::string& state_dir, const Pause& pause) {
     const nlohmann::ordered_json document{{"schema", "pgcm.resumed/1"},
-                                          {"pause", nlohmann::ordered_json::parse(postgres::pause_text(pause))}};
+                                          {"pause", read_ordered_json(postgres::pause_text(pause))}};
     return write_durably(state_dir + "/resumed.json", document.dump(2) + "\n");
 }
 

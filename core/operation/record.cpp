@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "node/cipher.hpp"
 #include "operation/request.hpp"
 
@@ -97,7 +98,7 @@ std::string operation_text(const PlannedOperation& operation, int indent) {
 }
 
 std::optional<PlannedOperation> parse_operation(std::string_view text) try {
-    const auto document = ordered_json::parse(text);
+    const auto document = read_ordered_json(text);
     PlannedOperation operation{.kind = read_enum<OperationKind>(document.at("kind")),
                                .title = document.at("title"),
                                .not_before = read_time(document.at("not_before")),

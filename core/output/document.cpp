@@ -1,5 +1,6 @@
 #include "output/document.hpp"
 
+#include "model/json_reader.hpp"
 #include "output/json_fields.hpp"
 #include "output/words.hpp"
 
@@ -314,7 +315,7 @@ Result<Forced> read_forced(std::string_view line) {
 
 // A tool such as jq has changed the order of the keys, or the spaces.
 static std::string_view schema_of_reformatted(std::string_view line) {
-    const auto document = nlohmann::json::parse(line, nullptr, false);
+    const auto document = read_json(line, IfMalformed::discard);
     if (!document.is_object() || !document.contains("schema")) return {};
 
     for (const auto schema : {record_schema, event_schema, forced_schema, bundle_schema})

@@ -7,6 +7,7 @@
 #include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
 #include "model/agent_status.hpp"
+#include "model/json_reader.hpp"
 #include "model/sync_set.hpp"
 #include "output/human.hpp"
 #include "output/json.hpp"
@@ -169,7 +170,7 @@ std::string guarantee_text(const Guarantee& guarantee, const Style& style) {
 }
 
 std::string with_guarantee(std::string_view document, const Guarantee& guarantee, Layout layout) {
-    auto json = Json::parse(document);
+    auto json = read_ordered_json(document);
     json["guarantee"] = {{"tolerated_failures", guarantee.tolerated_failures},
                          {"lossless", guarantee.lossless},
                          {"failover_after_ms", JsonFields::bare(guarantee.failover_after)},
@@ -201,7 +202,7 @@ std::string outlook_json(const LossOutlook& outlook, Layout layout) {
     auto election = outlook.election.value_or(Election{outlook.primary, {}, {}, {}});
     if (!outlook.primary) election.winner.reset();
 
-    auto json = Json::parse(election_json(election, Layout::line));
+    auto json = read_ordered_json(election_json(election, Layout::line));
     json["loss"] = loss_json(outlook);
     return print(json, layout);
 }

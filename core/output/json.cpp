@@ -2,6 +2,7 @@
 
 #include "model/agent_status.hpp"
 #include "model/assert.hpp"
+#include "model/json_reader.hpp"
 #include "output/backup_window.hpp"
 #include "output/json_fields.hpp"
 #include "output/read_journal.hpp"
@@ -107,7 +108,7 @@ std::string_view kind_of(const Entry& entry) {
 
 std::string status_json(const View& view, const Alerts& alerts, Verdict verdict, std::string_view view_document,
                         Layout layout) {
-    Json facts = Json::parse(view_document, nullptr, false);
+    Json facts = read_ordered_json(view_document, IfMalformed::discard);
     PGCM_ASSERT(facts.is_object() && facts.contains("nodes") && facts["nodes"].size() == view.nodes.size());
     const auto servers = view.servers();
     for (std::size_t i = 0; i < servers.size(); ++i) {
@@ -191,7 +192,7 @@ std::string step_json(const Step& step) {
 }
 
 std::optional<Step> read_step(std::string_view line) try {
-    const auto json = Json::parse(line);
+    const auto json = read_ordered_json(line);
     if (json.at("schema") != "pgcm.step/1") return std::nullopt;
     Step step;
     step.name = json.at("name");
@@ -207,7 +208,7 @@ std::optional<Step> read_step(std::string_view line) try {
 }
 
 std::optional<Error> read_error(std::string_view line) try {
-    const auto json = Json::parse(line);
+    const auto json = read_ordered_json(line);
     if (json.at("schema") != "pgcm.error/1") return std::nullopt;
     const auto* const code = std::ranges::find(error_codes, json.at("code").get<std::string>());
     const auto number = code == std::end(error_codes) ? 0 : code - std::begin(error_codes);

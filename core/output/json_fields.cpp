@@ -4,6 +4,7 @@
 
 #include <charconv>
 #include <cmath>
+#include "model/json_reader.hpp"
 
 namespace pgcm::output {
 namespace {
@@ -224,7 +225,7 @@ Result<Json> parse_json(std::string_view text) {
         return fail(ErrorCode::usage, "the document is empty");
     if (const auto within = check_limits(text); !within) return fail(within.error());
     try {
-        return Json::parse(text.begin(), text.end());
+        return read_ordered_json(text);
     } catch (const Json::parse_error& error) {
         const auto where = line_and_column(text, error.byte);
         if (error.byte > text.size())

@@ -84,7 +84,7 @@ class Filler {
             if (used_.contains(fact.key)) continue;
             auto key = fact.key;
             for (const std::string_view unit : {"_bytes", "_ms"})
-                if (key.ends_with(unit)) key.resize(key.size() - unit.size());
+                if (key.ends_with(unit)) key.erase(key.size() - unit.size());
             std::ranges::replace(key, '_', ' ');
             const auto value = told(fact);
             out += (out.empty() ? "" : ", ") + printable(key) + (value.empty() ? "" : " " + value);

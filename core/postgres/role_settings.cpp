@@ -5,6 +5,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "postgres/session.hpp"
 
 namespace pgcm::postgres {
@@ -80,7 +81,7 @@ std::optional<PromotionMark> parse_mark(std::string_view text) {
 // As a rule nothing is kept, which is seen without an exception: these are read of each node in each turn.
 std::optional<Pause> parse_pause(std::string_view text) try {
     if (text.empty()) return std::nullopt;
-    const auto document = json::parse(text);
+    const auto document = read_json(text);
     Pause pause{document.at("by"), document.at("why"), time_of(document.at("since_ms")), std::nullopt};
     if (document.contains("until_ms")) pause.until = time_of(document["until_ms"]);
     return pause;
@@ -90,7 +91,7 @@ std::optional<Pause> parse_pause(std::string_view text) try {
 
 std::optional<SwitchoverRequest> parse_switchover(std::string_view text) try {
     if (text.empty()) return std::nullopt;
-    const auto document = json::parse(text);
+    const auto document = read_json(text);
     SwitchoverRequest request;
     request.id = document.at("id");
     request.from = name_of_node(document.at("from"));
@@ -108,7 +109,7 @@ std::optional<SwitchoverRequest> parse_switchover(std::string_view text) try {
 
 std::optional<RebuildRequest> parse_rebuild(std::string_view text) try {
     if (text.empty()) return std::nullopt;
-    const auto document = json::parse(text);
+    const auto document = read_json(text);
     RebuildRequest request{name_of_node(document.at("node")), document.at("by"), time_of(document.at("at_ms")),
                            document.value("restarts", false)};
     return request.node.str().empty() ? std::nullopt : std::optional(std::move(request));
@@ -121,7 +122,7 @@ std::string declined_text(const Error& error) {
 }
 
 std::optional<Error> parse_declined(std::string_view text) try {
-    const auto document = json::parse(text);
+    const auto document = read_json(text);
     return Error{ErrorCode::refused, document.at("declined"), document.at("hint")};
 } catch (const json::exception&) {
     return std::nullopt;
@@ -131,7 +132,7 @@ std::optional<PlannedSummary> parse_planned(std::string_view text) try {
     // The last operation stays in the catalog, and must not cost every probe a parse.
     if (!text.starts_with(R"({"state":"active")")) return std::nullopt;
 
-    const auto document = json::parse(text);
+    const auto document = read_json(text);
     PlannedSummary planned{document.at("id"), document.at("title"), document.at("by"), std::nullopt, {}};
     if (const auto& time = document.at("not_before"); !time.is_null())
         planned.not_before = parse_time(time.get<std::string>());

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "model/json_reader.hpp"
 #include "os/files.hpp"
 #include "os/process.hpp"
 #include "os/watch_unit.hpp"
@@ -84,7 +85,7 @@ boost::asio::awaitable<void> audit_next_start(const config::Config& config, cons
     };
 
     const auto outcome = co_await pgcm::run(std::move(child));
-    const auto found = nlohmann::json::parse(outcome ? outcome->output : "", nullptr, false);
+    const auto found = read_json(outcome ? outcome->output : "", IfMalformed::discard);
     if (!found.is_object()) co_return;
 
     host.start_error = found.at("error");

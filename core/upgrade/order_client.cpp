@@ -1,4 +1,5 @@
 #include "upgrade/order_client.hpp"
+#include "model/json_reader.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -39,7 +40,7 @@ Result<nlohmann::json> OrderClient::send(const NodeName& node, const nlohmann::j
     });
     if (!answer) return fail(on_node(node, answer.error()));
 
-    auto document = nlohmann::json::parse(answer->empty() ? "" : answer->front(), nullptr, false);
+    auto document = read_json(answer->empty() ? "" : answer->front(), IfMalformed::discard);
     if (document.is_discarded()) return fail("could not parse the answer of " + node.str());
     return document;
 }

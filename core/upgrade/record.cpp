@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "node/workers.hpp"
 #include "os/files.hpp"
 
@@ -69,7 +70,7 @@ Result<std::optional<UpgradeRecord>> load_record(const std::string& state_dir) t
     if (!text) return fail(text.error());
     if (!*text) return std::nullopt;
 
-    const auto document = json::parse(**text);
+    const auto document = read_json(**text);
     const auto node = [&](const char* key) { return NodeName::make(document.at(key).get<std::string>()).value(); };
     UpgradeRecord record{read_copy(document.at("old")),
                          read_copy(document.at("new")),
@@ -104,7 +105,7 @@ Result<void> store_record(const std::string& state_dir, const UpgradeRecord& rec
                   {"upgraded_primary", record.upgraded_primary.str()},
                   {"has_new_data", record.has_new_data},
                   {"stopped_at", record.stopped_at ? format_time(*record.stopped_at) : ""},
-                  {"operation", json::parse(operation::operation_text(record.operation))},
+                  {"operation", read_json(operation::operation_text(record.operation))},
                   {"coordinator", record.coordinator.str()},
                   {"term", record.term},
                   {"committed", record.is_committed},

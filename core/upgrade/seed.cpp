@@ -6,6 +6,7 @@
 #include <set>
 
 #include "model/assert.hpp"
+#include "model/json_reader.hpp"
 #include "os/files.hpp"
 #include "postgres/conninfo.hpp"
 #include "server/data_directory/used_places.hpp"
@@ -238,7 +239,7 @@ Result<Seed> read_seed(const ReadRemote& read) try {
         has_more = chunk->size() == seed_chunk_bytes;
     }
 
-    const auto manifest = nlohmann::json::parse(text);
+    const auto manifest = read_json(text);
     Seed seed;
     manifest.at("checkpoint").get_to(seed.checkpoint.value);
     manifest.at("checksums").get_to(seed.has_checksums);

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "model/json_reader.hpp"
 #include "node/backup_status.hpp"
 #include "node/workers.hpp"
 #include "operation/store.hpp"
@@ -138,7 +139,7 @@ class OrderHandler {
 Result<std::string> execute_order(const config::Config& config, const std::string& order) try {
     auto record = load_record(config.state_dir);
     if (!record) return fail(record.error());
-    return OrderHandler{config, json::parse(order), std::move(*record)}.execute().map(
+    return OrderHandler{config, read_json(order), std::move(*record)}.execute().map(
         [](const json& answer) { return answer.dump(-1, ' ', true, json::error_handler_t::replace); });
 } catch (const std::exception& error) {
     return fail(std::string{"could not parse the order: "} + error.what(), "install the same version on all hosts");

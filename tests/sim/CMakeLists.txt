@@ -14,6 +14,7 @@ add_dependencies(tests_random_layouts sim)
 # The state machines of a major upgrade, on hosts that lose their workers and their power.
 pgcm_gtest_program(sim_upgrade upgrade/hosts.cpp upgrade/coordinator.cpp upgrade/participant.cpp upgrade/upgrade_test.cpp)
 target_link_libraries(sim_upgrade PRIVATE pgcm_upgrade)
+set_target_properties(sim_upgrade PROPERTIES UNITY_BUILD "$CACHE{CMAKE_UNITY_BUILD}")
 target_include_directories(sim_upgrade PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 pgcm_test(sim_upgrade GROUP default QUICK TIMEOUT 600 COMMAND sim_upgrade)
 

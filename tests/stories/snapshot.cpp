@@ -12,13 +12,6 @@
 namespace pgcm::stories {
 namespace {
 
-template <class E>
-E named(const Words& words, std::string_view text) {
-    const auto value = from_name<E>(text);
-    if (!value) words.wrong(fmt::format("\"{}\" is not among the names it may have", text));
-    return *value;
-}
-
 // Of "12.345678ms", exactly.
 nanoseconds span(const Words& words, const std::string& text) {
     if (!text.ends_with("ms")) words.wrong(fmt::format("\"{}\" is not in ms", text));

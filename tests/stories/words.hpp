@@ -1,5 +1,7 @@
 #pragma once
 // The words of a story's line, and the figures among them.
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <stdexcept>
 #include <string>
@@ -8,6 +10,7 @@
 
 #include "model/lease.hpp"
 #include "model/lsn.hpp"
+#include "model/names.hpp"
 #include "model/node_name.hpp"
 #include "model/time.hpp"
 
@@ -55,5 +58,12 @@ class Words {
     std::size_t at_ = 0;
     int line_;
 };
+
+template <class E>
+E named(const Words& words, std::string_view text) {
+    const auto value = from_name<E>(text);
+    if (!value) words.wrong(fmt::format("\"{}\" is not among the names it may have", text));
+    return *value;
+}
 
 }  // namespace pgcm::stories

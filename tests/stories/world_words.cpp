@@ -113,13 +113,6 @@ const std::map<std::string, Plain, std::less<>>& plain_words() {
     return table;
 }
 
-template <class E>
-E named(const Words& words, std::string_view text) {
-    const auto value = from_name<E>(text);
-    if (!value) words.wrong(fmt::format("\"{}\" is not among the names it may have", text));
-    return *value;
-}
-
 Inventory& inventory(Node& node) {
     if (!node.truth.inventory) node.truth.inventory.emplace();
     return *node.truth.inventory;

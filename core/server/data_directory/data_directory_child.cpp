@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "model/json_reader.hpp"
 #include "os/files.hpp"
 #include "os/host.hpp"
 #include "os/process.hpp"
@@ -24,7 +25,7 @@ constexpr int long_patience = 60;  // removing a large tree takes its time
 
 // What the child said, or the error that it reported.
 Result<Json> reply_of(const Outcome& outcome, const Invocation& invocation) {
-    const auto json = Json::parse(outcome.output, nullptr, false);
+    const auto json = read_ordered_json(outcome.output, IfMalformed::discard);
     if (json.is_object() && json.contains("ok")) return json["ok"];
     if (!json.is_object() || !json.contains("error")) return fail(to_error(outcome, invocation));
     auto error = from_child<Error>(json["error"]);
