@@ -31,7 +31,7 @@ def freeze_worker_in(node, task):
         try:
             worker = worker if worker and Path(f"/proc/{worker}").exists() else worker_of(node)
         except OSError:
-            continue  # a process has ended meanwhile
+            worker = None  # a process has ended meanwhile, or the service has not started
 
         steps = (operation_of(node) or {"steps": []})["steps"]
         state = next((step["state"] for step in steps if step["argument"] == task), "planned")

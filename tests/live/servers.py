@@ -111,9 +111,8 @@ def debian_packages(release, names, cache, label):
         listed = place / "complete"
         if listed.exists() and listed.read_text().split() == list(names):
             return place
-        place.mkdir(parents=True, exist_ok=True)
-        for old in place.iterdir():
-            old.unlink()
+        shutil.rmtree(place, ignore_errors=True)
+        place.mkdir()
         _fetch("deb", release, ("download",), names, place)
         listed.write_text("\n".join(names) + "\n")  # last: what was broken off is fetched again
         return place
@@ -126,9 +125,20 @@ def _is_elf(path):
         return file.read(4) == b"\x7fELF"
 
 
+def _extracted(fetched):
+    """The files of all packages in a folder. They stay in the cache, because decompressing takes seconds."""
+    files, partial = fetched / "files", fetched / "partial"
+    with open(fetched.parent / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not files.exists():
+            for package in sorted(fetched.glob("*.deb")):
+                _run("dpkg-deb", "-x", package, partial)
+            partial.rename(files)
+    return files
+
+
 def _unpack_debian(fetched, root, bin_dir):
-    for package in sorted(fetched.glob("*.deb")):
-        _run("dpkg-deb", "-x", package, root)
+    _run("cp", "--archive", "--no-target-directory", _extracted(fetched), root)
     (bin_dir.parent / "lib/llvmjit.so").unlink(missing_ok=True)  # its LLVM is not here, and queries do without
     if (root / "usr/bin/pgbackrest").exists():  # this Debian's ends at PostgreSQL 15
         (root / "usr/bin/pgbackrest").rename(bin_dir / "pgbackrest")

@@ -29,10 +29,9 @@ def operation_of(node):
 
 
 def worker_of(node):
-    for processes in node.machine.cgroup.glob("**/pgcm-watch.service/cgroup.procs"):
-        for pid in processes.read_text().split():
-            if b"\0internal-upgrade\0" in Path(f"/proc/{pid}/cmdline").read_bytes():
-                return int(pid)
+    for pid in (node.machine.cgroup / "payload/system.slice/pgcm-watch.service/cgroup.procs").read_text().split():
+        if b"\0internal-upgrade\0" in Path(f"/proc/{pid}/cmdline").read_bytes():
+            return int(pid)
     return None
 
 
@@ -43,7 +42,7 @@ def freeze_worker_in(node, name, earlier_id):
         try:
             worker = worker if worker and Path(f"/proc/{worker}").exists() else worker_of(node)
         except OSError:
-            continue  # a process has ended meanwhile
+            worker = None  # a process has ended meanwhile, or the service has not started
 
         operation = operation_of(node)
         if worker and operation["id"] not in (None, earlier_id):

@@ -15,11 +15,13 @@ for variable in [name for name in os.environ if name.startswith("PG") and not na
 def until(what, condition, seconds=PATIENCE):
     """The first true answer of condition(); fails with `what`, which may be a function that tells more.
 
-    Asking takes a quarter of the time at most: whoever logs in to all servers again and again keeps them from what is
-    waited for. For the same reason all questions but the first go through sessions that are kept until the end.
+    Asking takes a quarter of the time at first, and less in a long wait: whoever logs in to all servers again and again
+    keeps them from what is waited for. For the same reason all questions but the first go through sessions that are
+    kept until the end.
     """
     deadline = time.monotonic() + seconds
     outermost = waits.sessions is None
+    pause_factor = 3
     try:
         while True:
             began = time.monotonic()
@@ -31,7 +33,8 @@ def until(what, condition, seconds=PATIENCE):
                 raise AssertionError(f"not within {seconds:g} s: {what() if callable(what) else what}")
             if outermost and waits.sessions is None:
                 waits.sessions = {}
-            time.sleep(min(max(0.03, 3 * (now - began)), 1.0))
+            time.sleep(min(max(0.03, pause_factor * (now - began)), 1.0))
+            pause_factor = min(pause_factor + 2, 15)
     finally:
         if outermost:
             for session in (waits.sessions or {}).values():
