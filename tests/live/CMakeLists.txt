@@ -101,7 +101,7 @@ pgcm_planned_test(pgbackrest_unstable "root;micromamba" restore_result DebianUns
 
 set(group restore)
 pgcm_planned_test(restore root backup Restore)
-pgcm_planned_test(restore_hosts hosts restore_hosts Failovers NewCluster)
+pgcm_planned_test(restore_hosts hosts restore_hosts Failovers)
 pgcm_planned_test(restore_power hosts restore_hosts PowerLoss)
 pgcm_matrix_test(backup_17.Restore root 17 backup:Restore)
 pgcm_matrix_test(backup_17.NewCluster root 17 backup:NewCluster)

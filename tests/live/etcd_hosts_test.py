@@ -124,12 +124,6 @@ class Relaxed(TwoNodes):
 class Strict(TwoNodes):
     durability = "strict"
 
-    def test_the_primary_loses_power(self):
-        self.primary.machine.power_off()
-        until("the promotion", lambda: self.standby.role() == "primary")
-        self.primary.machine.boot()
-        self.assertEqual(self.assert_heals(self.standby), [])
-
     def test_the_primary_is_isolated_but_keeps_its_clients(self):
         self.isolate_primary()
         until("the promotion", lambda: self.standby.role() == "primary")

@@ -77,7 +77,7 @@ class Failovers(Hosts):
         writer.wait_rows(20)
         return moment
 
-    def test_before_between_and_after(self):
+    def test_1_before_between_and_after(self):
         self.pgcm(self.cluster["p1"], "settings", "--yes", "--restart", "track_commit_timestamp=on").expect(0)
         self.cluster.healthy()
         with Writer(self.cluster, patience=5) as writer:
@@ -118,6 +118,24 @@ class Failovers(Hosts):
             self.lose_primary().machine.boot()
             writer.wait_rows(5)
         self.assertEqual(writer.lost(self.cluster.healthy(120)), [])
+
+    def test_2_all_hosts_are_lost(self):
+        target = self.write("kept")
+        kept = self.notes_on(self.cluster.primary())
+        self.write("discarded")
+        self.pgcm(self.cluster["p1"], "backup", "now").expect(0)
+        for node in self.cluster:
+            node.shell("systemctl disable --now pgcm-watch && pg_dropcluster --stop 15 main && "
+                       "rm -r /etc/pgcm/pgcm.toml /var/lib/pgcm /var/lib/postgresql/.pgpass").expect(0)
+
+        first, *others = self.cluster
+        line = self.pgcm(first, "init", "--yes", "--restore", "--repository", "/srv/backup", "--to", target)
+        for node in others:
+            node.shell(line.expect(0).out, seconds=180).expect(0)
+        self.cluster.healthy()
+        self.assert_notes(kept)
+        self.lose_primary()
+        self.write("after a failover")
 
 
 class PowerLoss(Hosts):
@@ -182,25 +200,6 @@ class PowerLoss(Hosts):
         self.pgcm(coordinator, "restore", "--abandon", "--yes").expect(0)
         self.settle()
         self.assert_notes([*everything, "without it"])
-
-
-class NewCluster(Hosts):
-    def test_all_hosts_are_lost(self):
-        target = self.write("kept")
-        self.write("discarded")
-        self.pgcm(self.cluster["p1"], "backup", "now").expect(0)
-        for node in self.cluster:
-            node.shell("systemctl disable --now pgcm-watch && pg_dropcluster --stop 15 main && "
-                       "rm -r /etc/pgcm/pgcm.toml /var/lib/pgcm /var/lib/postgresql/.pgpass").expect(0)
-
-        first, *others = self.cluster
-        line = self.pgcm(first, "init", "--yes", "--restore", "--repository", "/srv/backup", "--to", target)
-        for node in others:
-            node.shell(line.expect(0).out, seconds=180).expect(0)
-        self.cluster.healthy()
-        self.assert_notes(["kept"])
-        self.lose_primary()
-        self.write("after a failover")
 
 
 if __name__ == "__main__":
