@@ -8,6 +8,7 @@ import time
 
 import artifacts
 from entries import SOURCE, Entry, configure, registered
+from junit import remove_junit, write_junit
 from report import report
 from results import Results
 from schedule import run_queue
@@ -27,6 +28,7 @@ def select(options: argparse.Namespace) -> list[Entry]:
 def run(entries: list[Entry], results: Results, options: argparse.Namespace) -> int:
     for entry in entries if options.again else []:
         results.forget(entry.name)
+    remove_junit(results)
     phase("preparing")
     missing = artifacts.prepare([one for one in entries if results.deciding_attempt(one.name).outcome != "passed"])
 
@@ -38,7 +40,9 @@ def run(entries: list[Entry], results: Results, options: argparse.Namespace) -> 
         print(f"{name} could not be prepared, so the tests that use it were not run")
     if not results.is_current():
         print("The source tree has changed during the run, so it counts as untested.")
-    return report(entries, Results(SOURCE), allows_skips=not options.release)
+        results = Results(SOURCE)
+    write_junit(entries, results)
+    return report(entries, results, allows_skips=not options.release)
 
 
 def main() -> int:

@@ -1,7 +1,6 @@
 """Prints what has passed, failed, been skipped or not run on a source tree."""
 import collections
 import re
-from pathlib import Path
 from typing import get_args
 
 from entries import Entry
@@ -20,7 +19,7 @@ def excerpt(output: str) -> list[str]:
 
 def print_details(name: str, results: Results) -> None:
     attempt = results.deciding_attempt(name)
-    output = Path(attempt.log).read_text(errors="replace") if Path(attempt.log).exists() else ""
+    output = attempt.output()
     for reason in SKIP_REASON.findall(output):
         print(f"{name} {'skipped' if attempt.outcome == 'skipped' else 'skipped in part'}: {reason}")
     if attempt.outcome == "failed":

@@ -18,6 +18,9 @@ class Attempt:
     cpu: float
     log: str
 
+    def output(self) -> str:
+        return Path(self.log).read_text(errors="replace") if Path(self.log).exists() else ""
+
 
 def source_files(source: Path) -> list[Path]:
     if (source / ".git").exists() and shutil.which("git"):

@@ -7,11 +7,13 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from xml.etree import ElementTree
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "runner"))
 
 import artifacts  # noqa: E402
 from entries import LIVE, SOURCE, Entry, live_classes, machine_has, registered  # noqa: E402
+from junit import write_junit  # noqa: E402
 from report import report  # noqa: E402
 from results import Results  # noqa: E402
 from schedule import run_queue  # noqa: E402
@@ -45,6 +47,15 @@ class Queue(unittest.TestCase):
         for part in ("-- bad failed\nFAIL: the reason", "-- unbuilt failed", "-- hung failed\nFAIL: no result within",
                      "\n1 passed, 3 failed, 0 skipped\n"):
             self.assertIn(part, text)
+
+    def test_junit(self):
+        entries = [self.entry("good", "true"), self.entry("bad", r"printf '<\033\377'; exit 1"),
+                   self.entry("unfit", "exit 77")]
+        self.run_all(*entries)
+        write_junit([*entries, self.entry("not_run", "true")], Results(self.source))
+        suite = ElementTree.parse(self.source / "build/test-results/default.xml").getroot()
+        self.assertEqual(suite.attrib, {"name": "default", "tests": "4", "failures": "2", "skipped": "1"})
+        self.assertEqual(suite.findtext("testcase[@name='bad']/system-out"), "<?\ufffd")
 
     def test_a_skip_fails_only_a_release(self):
         (self.source / "build/case.py").write_text(
