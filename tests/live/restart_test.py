@@ -52,8 +52,10 @@ class Restart(Scenario):
         until(lambda: f"a turn of the new agent\n{node.log()}", lambda: node.get("/heartbeat")[0] == 200)
 
     def leads(self, node):
-        """The new agent itself holds a lease, under which its predecessor's server goes on."""
-        return 200 == node.get("/primary")[0]
+        """The new agent itself holds a lease. /primary alone also answers 200 on the rest of its predecessor's."""
+        votes = (node.get("/view")[1].get("lease") or {"votes": []})["votes"]
+        valid = sum(vote["held"] and (vote["valid_for_ms"] or 0) > 0 for vote in votes)
+        return valid >= 2 and node.get("/primary")[0] == 200
 
     def test_one_after_the_other(self):
         primary = self.cluster.settle()
