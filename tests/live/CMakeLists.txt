@@ -128,6 +128,7 @@ function(pgcm_fleets_test name file)
 endfunction()
 pgcm_live_test(etcd_failover GROUP default COMMAND ${PGCM_PYTHON} -B ${live}/etcd_test.py Failover)
 pgcm_fleets_test(etcd etcd BadInput OneEndpoint Operation ThreeNodes LastNode Recover)
+pgcm_fleets_test(etcd.SlowLogin etcd SlowLogin)
 pgcm_fleets_test(etcd_mode etcd_mode)
 pgcm_fleets_test(two_nodes_etcd two_nodes Etcd)
 pgcm_fleets_test(two_nodes_witness two_nodes Witness)
@@ -174,7 +175,10 @@ pgcm_live_files(live sync sync_modes slots doctor dry_run commands container scr
 pgcm_live_files(live hooks example_hooks examples directories seed NEEDS root)
 pgcm_live_test(playground GROUP live COMMAND ${live}/playground_test.sh)
 
-pgcm_live_files(faults crash conflict unfinished hung killed_agent interrupted durability rejoin_faults)
+pgcm_live_files(faults crash conflict hung killed_agent interrupted durability rejoin_faults)
+foreach(class Unfinished Outlived Unstartable)
+    pgcm_live_test(unfinished.${class} GROUP faults COMMAND ${PGCM_PYTHON} -B ${live}/unfinished_test.py ${class})
+endforeach()
 pgcm_live_files(faults partition lease sick NEEDS root)
 pgcm_live_files(faults disk NEEDS root fuse)
 # The agents of a switchover die at each step that they take.
@@ -222,6 +226,8 @@ endfunction()
 # Their timings are the shortest that are legal, and are to hold on two cores.
 pgcm_live_label(quiet lease partition role logical hung switchover killed_switchover_majority)
 pgcm_live_label(quiet reboot debian13_reboot)  # their writers need both cores
+pgcm_live_label(quiet etcd.SlowLogin)  # each login takes etcd seconds of CPU time
+pgcm_live_label(quiet unfinished.Unstartable)  # a start counts only if the agent sees the server listen before it exits
 pgcm_live_label(uses:previous_release admin_hosts upgrade)
 pgcm_live_label(uses:last_of_0_1 mixed_releases)
 pgcm_live_label(uses:latest_release latest_release)

@@ -212,25 +212,6 @@ class Operation(EtcdScenario):
                 member.thaw()
         self.assertEqual(self.primary.postmaster(), server)
 
-    def test_a_login_that_takes_longer_than_a_probe(self):
-        def set_password(cost):
-            self.etcd.kill()
-            self.etcd.server_options = [*options, f"--bcrypt-cost={cost}"]
-            self.etcd.start()
-            # Each member computes the hash while it applies the change, which may outlast the request.
-            changed = self.etcd.ctl("--command-timeout=50s", "user", "passwd", "pgcm", "--interactive=false",
-                                    stdin=self.etcd.password + "\n")
-            self.assertTrue(changed.code == 0 or "request timed out" in changed.err, changed)
-            self.etcd.start()
-        options = self.etcd.server_options
-        set_password(15)
-        # etcd is busy with the agents' logins now.
-        self.etcd.ctl("--dial-timeout=50s", "--command-timeout=50s", "del", "/pgcm/main/vote/etcd").expect(0)
-        until(lambda: f"the vote of etcd: {self.cluster.own_votes(self.primary)}",
-              lambda: self.etcd.vote().get("node") == self.primary.name
-              and self.cluster.own_votes(self.primary)["etcd"])
-        set_password(10)
-
     def test_the_agents_log_in_again_after_a_restore(self):
         self.etcd.save()
         for _ in range(40):  # each advances the Raft index, which is part of the next token
@@ -295,6 +276,28 @@ class Operation(EtcdScenario):
         findings = self.cluster.pgcm(self.primary, "config", "check", "--json").expect(2).json["findings"]
         self.assertEqual([one["code"] for one in findings if one["severity"] == "critical"], ["etcd_endpoint"])
         self.etcd.start()
+
+
+class SlowLogin(EtcdScenario):
+    def test_a_login_that_takes_longer_than_a_probe(self):
+        def set_password(cost):
+            self.etcd.kill()
+            self.etcd.server_options = [*options, f"--bcrypt-cost={cost}"]
+            self.etcd.start()
+            # Each member computes the hash while it applies the change, which may outlast the request.
+            changed = self.etcd.ctl("--command-timeout=50s", "user", "passwd", "pgcm", "--interactive=false",
+                                    stdin=self.etcd.password + "\n")
+            self.assertTrue(changed.code == 0 or "request timed out" in changed.err, changed)
+            self.etcd.start()
+        options = self.etcd.server_options
+        set_password(15)
+        # etcd is busy with the agents' logins now.
+        self.etcd.ctl("--dial-timeout=50s", "--command-timeout=50s", "del", "/pgcm/main/vote/etcd").expect(0)
+        until(lambda: f"the vote of etcd: {self.cluster.own_votes(self.primary)}",
+              lambda: self.etcd.vote().get("node") == self.primary.name
+              and self.cluster.own_votes(self.primary)["etcd"])
+        set_password(10)
+        self.assertIs(self.cluster.healthy(), self.primary)
 
 
 class ThreeNodes(EtcdScenario):
