@@ -10,12 +10,15 @@
 #include "commands/monitoring_host.hpp"
 #include "exit.hpp"
 #include "failover/alerts.hpp"
+#include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
 #include "fleet.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
 #include "node/journal_writer.hpp"
+#include "node/state_store.hpp"
+#include "os/clock.hpp"
 #include "os/terminal.hpp"
 #include "output/guarantee.hpp"
 #include "output/human.hpp"
@@ -211,6 +214,12 @@ asio::awaitable<Alerts> check_host(const config::Config& config, const View& vie
     const auto error = co_await data.exit_error();
     if (!error.empty())
         alerts.push_back({AlertCode::server_exited, Severity::warning, view.local, {{"message", error}}});
+
+    // A paused agent starts no server after a boot, so only its state may still have the pause.
+    const auto state = node::load_state(config.state_dir, boot_id()).state;
+    const bool is_resumed = state.pause && node::read_resume_marker(config.state_dir) == state.pause->since;
+    if (const auto pause = failover::paused(view, state); pause && !is_resumed)
+        alerts.push_back({AlertCode::paused, Severity::notice, {}, pause->facts});
     co_return alerts;
 }
 

@@ -188,13 +188,20 @@ class PlannedWork(AfterSuccess):
         primary = self.survives("restart --yes --rolling")
 
         standby = next(node for node in self.cluster if node is not primary)
-        for begin, end in ((f"maintenance {standby.name}", f"resume {standby.name}"), ("pause", "resume")):
-            self.cut_after(primary, f"sudo pgcm {begin} --yes --why new-kernel")
-            until(lambda: f"{begin} still holds: {self.pgcm(primary, 'status')}",
-                  lambda: "new-kernel" in self.pgcm(primary, "status").out)
-            self.cut_after(primary, f"sudo pgcm {end}")
-            primary = self.cluster.healthy(120)
-            self.assertNotIn("new-kernel", self.pgcm(primary, "status").expect(0).out)
+        self.cut_after(primary, f"sudo pgcm maintenance {standby.name} --yes --why new-kernel")
+        self.write("during the maintenance")
+        self.assert_holds_until(f"resume {standby.name}", self.cluster.primary())
+
+    def test_pause(self):
+        primary = self.cluster.healthy(120)
+        self.cut_after(primary, "sudo pgcm pause --yes --why new-kernel")
+        self.assert_holds_until("resume", primary)
+
+    def assert_holds_until(self, command, node):
+        until(lambda: f"the reason is shown: {self.pgcm(node, 'status')}",
+              lambda: "new-kernel" in self.pgcm(node, "status").out)
+        self.cut_after(node, f"sudo pgcm {command}")
+        self.assertNotIn("new-kernel", self.pgcm(self.cluster.healthy(120), "status").expect(0).out)
 
 
 class TwoNodes(AfterSuccess):
