@@ -1,9 +1,13 @@
-"""Writes the results of a run as build/test-results/GROUP.xml, in the JUnit format of ctest, for CI systems."""
+"""Writes and reads build/test-results/GROUP.xml: the results of a run in the JUnit format of ctest, for CI systems."""
+import collections
 import re
+import sys
+from pathlib import Path
 from xml.etree import ElementTree
 
 from entries import Entry, group_packages
-from results import Attempt, Results, replace_file
+from report import print_reasons, print_totals
+from results import Attempt, Outcome, Results, replace_file
 
 INVALID_IN_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]")
 
@@ -32,3 +36,33 @@ def remove_junit(results: Results) -> None:
     """Before a run, so that the reports of an earlier one do not outlive a failed build."""
     for group in group_packages():
         (results.root / f"{group}.xml").unlink(missing_ok=True)
+
+
+def recorded_outcome(case: ElementTree.Element) -> Outcome:
+    if case.get("status") == "run":
+        return "passed"
+    # ctest also calls a test skipped when its program is missing.
+    skipped = case.find("skipped")
+    return "skipped" if skipped is not None and "SKIP_RETURN_CODE" in skipped.get("message", "") else "failed"
+
+
+def summarize(files: list[Path]) -> int:
+    """Returns the exit status."""
+    counts: collections.Counter[Outcome] = collections.Counter()
+    for file in files:
+        try:
+            cases = list(ElementTree.parse(file).iter("testcase"))
+        except (OSError, ElementTree.ParseError) as error:
+            print(f"group {file.stem} failed: its report cannot be read: {error}")
+            counts["failed"] += 1
+            continue
+        for case in cases:
+            outcome = recorded_outcome(case)
+            counts[outcome] += 1
+            print_reasons(case.get("name", ""), outcome, case.findtext("system-out", ""))
+    print_totals(counts)
+    return 1 if counts["failed"] else 0
+
+
+if __name__ == "__main__":
+    sys.exit(summarize([Path(word) for word in sys.argv[1:]]))

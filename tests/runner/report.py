@@ -17,13 +17,24 @@ def excerpt(output: str) -> list[str]:
     return lines if len(lines) <= 40 else [*lines[:25], "[...]", *lines[-15:]]
 
 
+def print_reasons(name: str, outcome: Outcome, output: str) -> None:
+    for reason in SKIP_REASON.findall(output):
+        print(f"{name} {'skipped' if outcome == 'skipped' else 'skipped in part'}: {reason}")
+    if outcome == "failed":
+        print(f"\n-- {name} failed", *excerpt(output), *KEPT_LOGS.findall(output), sep="\n")
+
+
+def print_totals(counts: collections.Counter[Outcome]) -> None:
+    if counts["not run"]:
+        print(f"{counts['not run']} not run on this tree")
+    print(f"{counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped")
+
+
 def print_details(name: str, results: Results) -> None:
     attempt = results.deciding_attempt(name)
-    output = attempt.output()
-    for reason in SKIP_REASON.findall(output):
-        print(f"{name} {'skipped' if attempt.outcome == 'skipped' else 'skipped in part'}: {reason}")
+    print_reasons(name, attempt.outcome, attempt.output())
     if attempt.outcome == "failed":
-        print(f"\n-- {name} failed", *excerpt(output), *KEPT_LOGS.findall(output), f"output in {attempt.log}", sep="\n")
+        print(f"output in {attempt.log}")
         if results.attempts(name)[-1].outcome == "passed":
             print("It has passed since, on the same tree. Once the failure is explained, --again discards it.")
 
@@ -42,7 +53,5 @@ def report(entries: list[Entry], results: Results, allows_skips: bool) -> int:
                          round(sum(one.wall for one in members)), round(sum(one.cpu for one in members))))
 
     counts = collections.Counter(attempt.outcome for attempt in attempts.values())
-    if counts["not run"]:
-        print(f"{counts['not run']} not run on this tree")
-    print(f"{counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped")
+    print_totals(counts)
     return 0 if counts["passed"] + (counts["skipped"] if allows_skips else 0) == len(entries) else 1

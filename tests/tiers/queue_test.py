@@ -57,6 +57,25 @@ class Queue(unittest.TestCase):
         self.assertEqual(suite.attrib, {"name": "default", "tests": "4", "failures": "2", "skipped": "1"})
         self.assertEqual(suite.findtext("testcase[@name='bad']/system-out"), "<?\ufffd")
 
+    def test_summary_reads_a_junit_file(self):
+        file = self.source / "build/test-results/default.xml"
+
+        def assert_summary(status, part):
+            done = subprocess.run([SOURCE / "tests/summary", file], capture_output=True, text=True)
+            self.assertEqual((done.returncode, done.stderr), (status, ""))
+            self.assertIn(part, done.stdout)
+
+        entries = [self.entry("good", "true"), self.entry("unfit", "echo skipped: no root; exit 77"),
+                   self.entry("bad", "echo FAIL: the reason; exit 1")]
+        self.run_all(*entries)
+        assert_summary(1, "group default failed")
+        write_junit(entries[:2], Results(self.source))
+        assert_summary(0, "unfit skipped: no root\n1 passed, 0 failed, 1 skipped\n")
+        write_junit(entries, Results(self.source))
+        assert_summary(1, "-- bad failed\nFAIL: the reason")
+        file.write_text(file.read_text()[:100])
+        assert_summary(1, "group default failed")
+
     def test_a_skip_fails_only_a_release(self):
         (self.source / "build/case.py").write_text(
             "import unittest\nclass Case(unittest.TestCase):\n def test(self): self.skipTest('no')\nunittest.main()")
