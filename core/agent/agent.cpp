@@ -7,6 +7,7 @@
 
 #include "failover/agent_reports.hpp"
 #include "failover/alerts.hpp"
+#include "failover/contact.hpp"
 #include "failover/decide.hpp"
 #include "failover/membership/change_checks.hpp"
 #include "failover/membership/members.hpp"
@@ -26,12 +27,6 @@ namespace {
 constexpr milliseconds inventory_period = 60s;
 void rethrow(const std::exception_ptr& bug) {
     if (bug) std::rethrow_exception(bug);
-}
-
-// One failed probe is not enough: over a lossy link, no action that needs that node would ever complete.
-bool has_stopped_answering(const Observation* node, const Policy& policy, BootTime now) {
-    if (node == nullptr || node->reach == Reach::accepting || !node->last_contact) return false;
-    return now - *node->last_contact >= policy.scan_period + 2 * policy.probe_timeout;
 }
 
 }  // namespace
@@ -61,7 +56,8 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
     action_executor_ = local_node_->action_executor(observer_.resolver());
     action_executor_->poolers = &poolers_;
     action_executor_->is_lost = [this](const NodeName& node) {
-        return has_stopped_answering(observer_.prober().latest(node), config_.policy, around_.clock.now());
+        return failover::has_stopped_answering(observer_.prober().latest(node), failover_.state(), config_.policy,
+                                               around_.clock.now());
     };
     if (failover_.lease() != nullptr) {
         lease_executor_ =

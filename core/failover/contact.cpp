@@ -82,6 +82,16 @@ bool reports_no_majority(const Observation& node, const View& view, const Policy
     return node.node != view.local && word_of(node.node, view, policy).value_or(Word{}).no_majority;
 }
 
+bool has_stopped_answering(const Observation* node, const State& state, const Policy& policy, BootTime now) {
+    if (node == nullptr || node->reach == Reach::accepting || !node->last_contact) return false;
+
+    // Over a lossy link, an action that began anew after each gap would never complete. Without a majority there is no
+    // election to hurry for, and that node remains the only way to a commit for as long as it can keep a lease.
+    const auto two_probes = policy.scan_period + 2 * policy.probe_timeout;
+    const auto patience = state.no_majority_since ? std::max(two_probes, policy.lease_ttl) : two_probes;
+    return now - *node->last_contact >= patience;
+}
+
 bool reports_strict(const NodeName& node, const View& view) {
     return std::ranges::any_of(status_messages(node, view),
                                [](std::string_view message) { return status_value(message, "sync.strict") == "true"; });

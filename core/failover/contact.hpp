@@ -13,6 +13,8 @@ void track_contact(State& state, const View& view, const Policy& policy);
 bool is_without_majority(const View& view, const State& state, const Policy& policy);
 // The agent of this other node reports that.
 bool reports_no_majority(const Observation& node, const View& view, const Policy& policy);
+// An action that waits for this other node is abandoned, so that the agent can take part in an election.
+bool has_stopped_answering(const Observation* node, const State& state, const Policy& policy, BootTime now);
 // Agents differ in sync.strict after an interrupted change of it, or if their files do.
 bool reports_strict(const NodeName& node, const View& view);
 

@@ -46,6 +46,10 @@ void World::begin() {
         schedule.at(*setting.promotion_by, [this] {
             if (promotions_ == 0) violated("no standby was promoted in time");
         });
+    if (setting.commit_by)
+        schedule.at(*setting.commit_by, [this] {
+            if (acknowledged_at_ < schedule.now() - setting.ttl) violated("no client committed in time");
+        });
 }
 
 void World::schedule_fault(const Fault& fault) {

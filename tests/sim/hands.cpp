@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "agent.hpp"
+#include "failover/contact.hpp"
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/sync_record.hpp"
@@ -80,26 +81,8 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
         case ActionKind::rejoin:
             return rejoin(number_of(*action.node), action.value == failover::from_standby, std::move(done));
         case ActionKind::follow:
-            return step(8ms, [this, done, to = number_of(*action.node), compares = action.value.empty()] {
-                auto& server = world_.server(node_);
-                if (server.state != ServerState::up || server.primary) return done(&failed);
-                // The WAL of both is compared first.
-                static const Error parted{ErrorCode::parted, "its WAL is not the primary's", {}};
-                const auto& source = world_.server(to);
-                const auto n = server.wal.size();
-                const bool same = n <= source.wal.size() && n >= source.oldest_kept &&
-                                  (n == 0 || server.wal[n - 1] == source.wal[n - 1]);
-                if (!world_.may_connect(node_, to) || world_.host(to).drops_wal) return done(&failed);
-                // A source that is down has failed before the comparison.
-                if (compares && !same) return done(source.state == ServerState::up ? &parted : &failed);
-                world_.server(to).slots[static_cast<std::size_t>(node_)] = true;
-                server.slots = server.attached;  // what other standbys had here and do not use is dropped
-                if (same || compares) return world_.point_at(node_, to, mine_told(done));
-
-                // Without a comparison it only shows that no stream begins.
-                world_.point_at(node_, to, [](bool /*ended*/) {});
-                step(500ms, [done] { done(&failed); });
-            });
+            if (!action.value.empty()) return follow(number_of(*action.node), false, done);
+            return check_upstream(number_of(*action.node), world_.setting.follow_takes, done);
         case ActionKind::detach:
             return step(8ms, [this, done] {
                 auto& server = world_.server(node_);
@@ -151,6 +134,42 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
         case ActionKind::set_standby_slots:
         case ActionKind::fence: return done(nullptr);
     }
+}
+
+// The logins and queries make progress only while the link is up, as over TCP.
+void Agent::check_upstream(int to, Time remaining, const std::function<void(const Error*)>& done) {
+    static const Error abandoned{ErrorCode::interrupted, "the upstream has stopped answering", {}};
+    if (remaining <= 0ms) return follow(to, true, done);
+    if (failover::has_stopped_answering(view_.find(node_name(to)), failover_->state(), failover_->policy(), now()))
+        return done(&abandoned);
+
+    constexpr Time poll_period = 100ms;
+    if (world_.reaches(node_, to)) remaining -= poll_period;
+    step(poll_period, [this, to, remaining, done] { check_upstream(to, remaining, done); });
+}
+
+void Agent::follow(int to, bool compares, const std::function<void(const Error*)>& done) {
+    static const Error failed{ErrorCode::failed, "it did not work", {}};
+    step(8ms, [this, done, to, compares] {
+        auto& server = world_.server(node_);
+        if (server.state != ServerState::up || server.primary) return done(&failed);
+        // The WAL of both is compared first.
+        static const Error parted{ErrorCode::parted, "its WAL is not the primary's", {}};
+        const auto& source = world_.server(to);
+        const auto n = server.wal.size();
+        const bool same =
+            n <= source.wal.size() && n >= source.oldest_kept && (n == 0 || server.wal[n - 1] == source.wal[n - 1]);
+        if (!world_.may_connect(node_, to) || world_.host(to).drops_wal) return done(&failed);
+        // A source that is down has failed before the comparison.
+        if (compares && !same) return done(source.state == ServerState::up ? &parted : &failed);
+        world_.server(to).slots[static_cast<std::size_t>(node_)] = true;
+        server.slots = server.attached;  // what other standbys had here and do not use is dropped
+        if (same || compares) return world_.point_at(node_, to, mine_told(done));
+
+        // Without a comparison it only shows that no stream begins.
+        world_.point_at(node_, to, [](bool /*ended*/) {});
+        step(500ms, [done] { done(&failed); });
+    });
 }
 
 void Agent::start_server(bool as_standby, std::function<void(const Error*)> done) {

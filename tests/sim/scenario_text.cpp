@@ -95,6 +95,10 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.most_promotions = std::stoi(value);
     else if (key == "promotion_by")
         s.promotion_by = duration();
+    else if (key == "commit_by")
+        s.commit_by = duration();
+    else if (key == "follow")
+        s.follow_takes = duration();
     else if (key == "calm")
         s.calm = value == "1";
     else
@@ -143,6 +147,8 @@ std::string write(const Scenario& scenario) {
     if (s.loses) out << " loses=" << letter_of(*s.loses);
     if (s.most_promotions) out << " most_promotions=" << *s.most_promotions;
     if (s.promotion_by) out << " promotion_by=" << s.promotion_by->count();
+    if (s.commit_by) out << " commit_by=" << s.commit_by->count();
+    if (s.follow_takes > 0ms) out << " follow=" << s.follow_takes.count();
     if (s.calm) out << " calm=1";
     out << "\n";
     for (const auto& fault : scenario.faults)

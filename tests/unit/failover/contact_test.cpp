@@ -47,6 +47,28 @@ TEST_F(Contact, AfterTwoStallsASilentPrimaryIsWaitedForHalfAsLongAgain) {
     EXPECT_FALSE(waits_for_primary());
 }
 
+TEST_F(Contact, AnActionWaitsLongerForASilentNodeWithoutAMajority) {
+    const auto last_answer = *a().last_contact;
+    const auto is_abandoned_after = [&](nanoseconds silence) {
+        return has_stopped_answering(&a(), state, policy, last_answer + silence);
+    };
+    policy.scan_period = policy.probe_timeout = 1s;
+    policy.lease_ttl = 7s;
+    EXPECT_FALSE(is_abandoned_after(2999ms));
+    EXPECT_TRUE(is_abandoned_after(3s));
+
+    state.no_majority_since = view.at;
+    EXPECT_FALSE(is_abandoned_after(6999ms));
+    EXPECT_TRUE(is_abandoned_after(7s));
+
+    a().reach = Reach::accepting;
+    EXPECT_FALSE(is_abandoned_after(1h));
+    a().reach = Reach::silent;
+    a().last_contact.reset();
+    EXPECT_FALSE(is_abandoned_after(1h));
+    EXPECT_FALSE(has_stopped_answering(nullptr, state, policy, view.at));
+}
+
 TEST_F(Contact, ASwitchoverDoesNotWait) {
     state.stalls = {2, 3s};
     hand_over_to(b());
