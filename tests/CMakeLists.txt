@@ -20,16 +20,17 @@ add_library(pgcm_test_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cp
 target_link_libraries(pgcm_test_headers PRIVATE pgcm_libraries pgcm_options GTest::gtest)
 target_compile_options(pgcm_test_headers PRIVATE -O0)
 target_precompile_headers(pgcm_test_headers PRIVATE <gtest/gtest.h> <fmt/format.h> <nlohmann/json.hpp> <tl/expected.hpp>
-    <chrono> <filesystem> <fstream> <thread> <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp>
-    <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp> <boost/asio/use_awaitable.hpp>)
+    <chrono> <filesystem> <fstream> <thread>)
+if(NOT WIN32) # the macros of windows.h, which Asio includes, clash with names in the tests
+    target_precompile_headers(pgcm_test_headers PRIVATE <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp>
+        <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp> <boost/asio/use_awaitable.hpp>)
+endif()
 
 function(pgcm_gtest_program name)
     add_executable(${name} ${ARGN})
     target_link_libraries(${name} PRIVATE pgcm_options pgcm_source_folder GTest::gtest_main)
     target_compile_options(${name} PRIVATE -O0)
-    if(NOT WIN32) # the macros of windows.h, which Asio includes, clash with names in the tests
-        target_precompile_headers(${name} REUSE_FROM pgcm_test_headers)
-    endif()
+    target_precompile_headers(${name} REUSE_FROM pgcm_test_headers)
     add_dependencies(tests_default ${name})
 endfunction()
 
@@ -39,7 +40,7 @@ set_source_files_properties(${optimized} PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRE
 
 # In a unity build, replaces the test files in the list `variable` by files that join 25 of them each.
 function(pgcm_join_tests module variable)
-    if(NOT "$CACHE{CMAKE_UNITY_BUILD}" OR WIN32)
+    if(NOT "$CACHE{CMAKE_UNITY_BUILD}")
         return()
     endif()
     set(sources ${${variable}})
@@ -62,6 +63,9 @@ function(pgcm_join_tests module variable)
             COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} "-DSOURCES=${names}" -DOUT=${joined}
                 -P ${CMAKE_CURRENT_SOURCE_DIR}/join_sources.cmake)
         set_source_files_properties(${joined} PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/unit/${module})
+        if(WIN32) # a plain COFF object has at most 32,767 sections
+            set_source_files_properties(${joined} PROPERTIES COMPILE_OPTIONS -Wa,-mbig-obj)
+        endif()
         list(APPEND sources ${joined})
     endwhile()
     set(${variable} ${sources} PARENT_SCOPE)
