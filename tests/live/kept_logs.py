@@ -15,14 +15,14 @@ def keep_logs(folder):
     target = Path(tempfile.mkdtemp(prefix=f"{Path(sys.argv[0]).stem}-{time.strftime('%Y%m%dT%H%M%S')}-", dir=KEPT))
     for parent, _, names in os.walk(folder):
         for source in (Path(parent, name) for name in names):
-            if not {".log", ".ndjson", ".toml"} & set(source.suffixes) or not source.is_file():
+            if not {".log", ".ndjson", ".toml"} & set(source.suffixes) or not os.path.isfile(source):
                 continue
             copy = target / source.relative_to(folder)
             copy.parent.mkdir(parents=True, exist_ok=True)
             try:
                 shutil.copyfile(source, copy)
-            except FileNotFoundError:
-                continue  # an agent has replaced its data directory meanwhile
+            except OSError:
+                continue  # an agent has replaced its data directory meanwhile, or a power cut has shut the disk down
     print(f"\nlogs kept in {target}", flush=True)
     return target
 

@@ -19,6 +19,8 @@ SKIPPED = 77
 CLEAN_UP_SECONDS = 60
 IDLE_SLOWDOWN = 8  # the schedule leaves about that fraction of the cores unused
 ALL_CASES_SKIPPED = re.compile(r"^Ran (\d+) tests? in .*\n\nOK \(skipped=\1\)$|^Ran 0 tests in", re.M)
+CASE_BEGUN = re.compile(r"^test\w* \(__main__\.|^Running main\(\) from ", re.M)  # of unittest, and of GoogleTest
+CASES_COUNTED = re.compile(r"^Ran \d+ tests? in |^\[  PASSED  \] ", re.M)
 
 
 def is_isolated(entry: Entry) -> bool:
@@ -74,7 +76,8 @@ def end(process: "subprocess.Popen[bytes]", first: signal.Signals) -> None:
 def outcome_of(code: int, output: str) -> Outcome:
     if code == SKIPPED or (code == 0 and ALL_CASES_SKIPPED.search(output)):
         return "skipped"
-    return "passed" if code == 0 else "failed"
+    has_ended_early = CASE_BEGUN.search(output) and not CASES_COUNTED.search(output)
+    return "passed" if code == 0 and not has_ended_early else "failed"
 
 
 def execute(entry: Entry, log: Path) -> Attempt:
@@ -108,10 +111,10 @@ def execute(entry: Entry, log: Path) -> Attempt:
     return Attempt(outcome, wall, cpu, str(log))
 
 
-def main(source: str, tree: str, description: str) -> int:
+def main(source: str, tree: str, stamp: str, description: str) -> int:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda received, _: sys.exit(128 + received))  # the entry then counts as not run
-    entry, results = Entry(**json.loads(description)), Results(Path(source), tree)
+    entry, results = Entry(**json.loads(description)), Results(Path(source), tree, stamp)
     attempt = execute(entry, results.next_log(entry.name))
     results.record(entry.name, attempt)
     sys.stdout.buffer.write(Path(attempt.log).read_bytes())

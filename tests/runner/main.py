@@ -21,7 +21,8 @@ def phase(name: str) -> None:
 
 
 def select(options: argparse.Namespace) -> list[Entry]:
-    return [entry for entry in registered() if entry.group in options.groups and entry.matches(options.pattern)
+    return [entry for entry in registered() if entry.group in options.groups
+            and any(map(entry.matches, options.patterns))
             and (not options.quick or "quick" in entry.labels)]
 
 
@@ -49,9 +50,15 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="tests/run", usage=argparse.SUPPRESS)
     for flag in ("quick", "list", "again", "release", "summary", "times"):
         parser.add_argument(f"--{flag}", action="store_true")
-    parser.add_argument("--pattern", default="")
+    parser.add_argument("--pattern", action="append", dest="patterns")
     parser.add_argument("groups", nargs="+")
     options = parser.parse_args()
+    options.patterns = options.patterns or [""]
+    for pattern in options.patterns:
+        try:
+            re.compile(pattern)
+        except re.error as error:
+            parser.error(f'"{pattern}" is no regular expression: {error}')
 
     results = Results(SOURCE)
     results.root.mkdir(parents=True, exist_ok=True)
@@ -63,12 +70,12 @@ def main() -> int:
         if not (options.list or options.summary):
             parser.error("another run is using this checkout")
 
-    try:
-        entries = select(options)
-    except re.error as error:
-        parser.error(f'"{options.pattern}" is no regular expression: {error}')
+    entries = select(options)
+    for pattern in options.patterns:
+        if not any(entry.matches(pattern) for entry in entries):
+            print(f'tests/run: no test matches "{pattern}"', file=sys.stderr)
     if not entries:
-        parser.error(f'no test matches "{options.pattern}"')
+        return 2
 
     if options.times:
         times = results.times()

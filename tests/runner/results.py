@@ -42,6 +42,12 @@ def tree_hash(source: Path) -> str:
     return digest.hexdigest()[:12]
 
 
+def edit_stamp(source: Path) -> str:
+    """Unlike the tree's hash, it also shows an edit that was undone."""
+    changes = sorted((str(path), path.stat().st_ctime_ns) for path in source_files(source) if path.is_file())
+    return hashlib.sha256(json.dumps(changes).encode()).hexdigest()[:12]
+
+
 def replace_file(path: Path, text: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_name(f"{path.name}.new")
@@ -53,13 +59,14 @@ def replace_file(path: Path, text: str) -> None:
 
 
 class Results:
-    def __init__(self, source: Path, tree: str = "") -> None:
+    def __init__(self, source: Path, tree: str = "", stamp: str = "") -> None:
+        self.stamp = stamp or edit_stamp(source)
         self.source, self.tree = source, tree or tree_hash(source)
         self.root = source / "build/test-results"
         self.folder = self.root / self.tree
 
     def is_current(self) -> bool:
-        return tree_hash(self.source) == self.tree
+        return edit_stamp(self.source) == self.stamp
 
     def attempts(self, name: str) -> list[Attempt]:
         path = self.folder / f"{name}.json"

@@ -19,6 +19,7 @@ SLOTS_PER_CORE = 10
 UTILIZATION = 0.85  # the rest is for bursts, such as several initdb at once
 FEWEST_SLOTS = 2
 SLOTS = len(os.sched_getaffinity(0)) * SLOTS_PER_CORE
+ENDS_WITH_PARENT = ("setpriv", "--pdeathsig=SIGTERM")
 
 
 def estimate(entry: Entry) -> tuple[float, float]:
@@ -54,8 +55,8 @@ def run_queue(entries: list[Entry], results: Results) -> None:
     for entry in entries:
         if results.deciding_attempt(entry.name).outcome == "passed":
             continue
-        command = quoted(sys.executable, "-B", Path(__file__).with_name("execute.py"), results.source, results.tree,
-                         json.dumps(dataclasses.asdict(entry)))
+        command = quoted(*ENDS_WITH_PARENT, sys.executable, "-B", Path(__file__).with_name("execute.py"),
+                         results.source, results.tree, results.stamp, json.dumps(dataclasses.asdict(entry)))
         lines.append(f"add_test({entry.name} {command})\n")
         for pair in properties(entry, *times.get(entry.name, estimate(entry))).items():
             lines.append(f"set_tests_properties({entry.name} PROPERTIES {quoted(*pair)})\n")
@@ -66,4 +67,4 @@ def run_queue(entries: list[Entry], results: Results) -> None:
     folder = results.root / "queue"
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "CTestTestfile.cmake").write_text("".join(lines))
-    subprocess.run(["ctest", "--parallel", str(SLOTS + 1), "--output-on-failure"], cwd=folder)
+    subprocess.run([*ENDS_WITH_PARENT, "ctest", "--parallel", str(SLOTS + 1), "--output-on-failure"], cwd=folder)

@@ -1,7 +1,9 @@
 """The queue of tests/runner, with the real ctest on small commands."""
 import contextlib
 import io
+import multiprocessing
 import os
+import select
 import subprocess
 import sys
 import tempfile
@@ -106,6 +108,26 @@ class Queue(unittest.TestCase):
         entry = self.entry("editor", "touch ../new.cpp")
         self.assertIn("1 not run", self.run_all(entry)[1])
         (self.source / "new.cpp").unlink()
+        self.assertIn("1 not run", self.summary(entry)[1])
+
+    def test_an_edit_that_was_undone_counts_too(self):
+        (self.source / "rule.cpp").write_text("broken\n")
+        entry = self.entry("stasher", "echo mended >../rule.cpp; echo broken >../rule.cpp")
+        self.assertIn("1 not run", self.run_all(entry)[1])
+
+    def test_a_case_that_ends_its_program_fails(self):
+        (self.source / "exits.py").write_text(
+            "import os, unittest\nclass Case(unittest.TestCase):\n def test(self): os._exit(0)\nunittest.main()")
+        self.assertIn("0 passed, 1 failed", self.run_all(self.entry("exits", f"{sys.executable} ../exits.py -v"))[1])
+
+    def test_the_entries_end_with_the_runner(self):
+        os.mkfifo(self.source / "build/alive")
+        entry = self.entry("endless", "exec sleep 600 >alive")
+        runner = multiprocessing.Process(target=self.run_all, args=[entry])
+        runner.start()
+        with open(self.source / "build/alive") as alive:
+            runner.terminate()
+            self.assertEqual(select.select([alive], [], [], 30)[0], [alive])
         self.assertIn("1 not run", self.summary(entry)[1])
 
     def test_a_later_pass_does_not_hide_a_failure(self):
