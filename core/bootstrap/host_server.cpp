@@ -7,6 +7,7 @@
 
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/programs.hpp"
+#include "bootstrap/unfinished_server.hpp"
 #include "os/server_processes.hpp"
 #include "os/sync.hpp"
 #include "postgres/socket_directory.hpp"
@@ -40,6 +41,13 @@ std::vector<HostServer> debian_clusters() {
         words >> version >> name;
         auto server = debian_cluster(version, name);
         words >> server.port >> state >> server.owner >> server.data_dir;
+        // The postgresql.conf of an unfinished cluster may not name its data directory yet.
+        if (auto planned = debian_cluster(version, name);
+            (server.data_dir == planned.data_dir || !is_absolute(server.data_dir)) &&
+            is_unfinished_server(planned.data_dir)) {
+            found.push_back(std::move(planned));
+            continue;
+        }
         // After an interruption there may be its files in /etc alone.
         server.exists = pgcm::exists(server.data_dir + "/PG_VERSION").value_or(true);
         if (!server.exists) server.owner = HostServer{}.owner;
@@ -65,8 +73,9 @@ std::vector<std::string> postmaster_pid_lines(const std::string& data_dir) {
 }
 
 Result<HostServer> in_directory(const std::string& data_dir, const std::string& bin_dir) {
-    const auto version_file = read_file(data_dir + "/PG_VERSION");
+    auto version_file = read_file(data_dir + "/PG_VERSION");
     if (!version_file) return fail(version_file.error());
+    if (is_unfinished_server(data_dir)) version_file->reset();
     const auto version = postgres::split(version_file->value_or(""), '\n').front();
 
     auto installation = find_installation(version, bin_dir);
@@ -155,14 +164,18 @@ Result<HostServer> find_server(const std::string& data_dir, const std::string& b
     return server;
 }
 
-Result<void> create_directory_for(const HostServer& server, const std::string& path) {
+Result<void> create_directory_for(const HostServer& server, const std::string& path, std::uint32_t mode) {
     if (exists(path).value_or(true)) return {};
-    if (auto made = make_directories(path); !made) return made;
+    if (auto made = make_directories(path, mode); !made) return made;
     const auto account = server.account();
     return account ? give_away(path, *account) : Result<void>{};
 }
 
 Result<void> create_server(const HostServer& server) {
+    const std::uint32_t parent_mode = server.is_debian_cluster() ? 0755 : 0700;  // pg_createcluster's own
+    if (auto made = create_directory_for(server, parent_of(server.data_dir), parent_mode); !made) return made;
+    if (auto begun = begin_creation(server); !begun) return begun;
+
     if (server.is_debian_cluster()) {
         const auto create =
             program({"pg_createcluster", locale_option, server.version, server.name, "--", "--data-checksums"});
@@ -173,7 +186,6 @@ Result<void> create_server(const HostServer& server) {
         return sync_tree(server.config_dir()).and_then([&] { return sync_path(server.data_dir); });
     }
 
-    if (auto made = create_directory_for(server, parent_of(server.data_dir)); !made) return made;
     const auto initdb = program({server.bin_dir + "/initdb", "-D", server.data_dir, "--data-checksums", locale_option,
                                  "--auth-local=peer", "--auth-host=scram-sha-256"},
                                 server.owner);

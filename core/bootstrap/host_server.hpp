@@ -39,8 +39,9 @@ Result<HostServer> find_server(const std::string& data_dir, const std::string& b
 // Updates `runs`, and the port and socket directory of a running server.
 void read_postmaster_pid(HostServer& server);
 
+// It counts as unfinished until end_creation() of unfinished_server.hpp.
 Result<void> create_server(const HostServer& server);
 // A directory of the server's owner. An existing one is left as it is.
-Result<void> create_directory_for(const HostServer& server, const std::string& path);
+Result<void> create_directory_for(const HostServer& server, const std::string& path, std::uint32_t mode = 0700);
 
 }  // namespace pgcm::bootstrap

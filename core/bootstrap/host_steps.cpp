@@ -8,6 +8,7 @@
 #include "bootstrap/passfile.hpp"
 #include "bootstrap/programs.hpp"
 #include "bootstrap/sql.hpp"
+#include "bootstrap/unfinished_server.hpp"
 #include "config/instance.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
@@ -113,6 +114,8 @@ void HostSteps::step(std::string name, std::string what, const std::function<Ste
 }
 
 Result<SetUp> HostSteps::finish() {
+    // A server that was nearly complete at the interruption, and has started at boot, is used as it is.
+    if (outcome_ && !request_.dry_run) outcome_ = end_creation(server_);
     auto report = block_on(runner_.finish(outcome_));
     if (!report) return fail(report.error());
     return SetUp{std::move(*report), {}, agent_line_};

@@ -11,6 +11,7 @@
 #include "bootstrap/patroni.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
+#include "bootstrap/unfinished_server.hpp"
 #include "config/instance.hpp"
 #include "config/load.hpp"
 #include "config/upgraded_paths.hpp"
@@ -83,8 +84,10 @@ class Init {
             steps.step("mount_point", "prepare the mount point " + server_.data_dir,
                        [&] { return prepare_mount_point(server_); });
         if (!server_.exists)
-            steps.step("create", "create server " + server_.called(),
-                       [&] { return with_detail(create_server(server_), server_.data_dir); });
+            steps.step("create", "create server " + server_.called(), [&] {
+                const auto created = create_server(server_).and_then([&] { return end_creation(server_); });
+                return with_detail(created, server_.data_dir);
+            });
         if (const auto& source = request_.source)
             steps.step("restore", "restore " + source->what, [&] { return source->restore(server_); });
         if (!server_.runs) steps.step("start", "start the server", [&] { return start_and_check_server(); });

@@ -17,6 +17,7 @@
 #include "bootstrap/programs.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/sql.hpp"
+#include "bootstrap/unfinished_server.hpp"
 #include "commands/poolers.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
@@ -45,13 +46,6 @@ Result<std::string> system_identifier_of(const HostServer& server) {
     for (const auto& line : postgres::split(*output, '\n'))
         if (line.starts_with("Database system identifier:")) return line.substr(line.rfind(' ') + 1);
     return fail("pg_controldata printed no system identifier for " + server.data_dir);
-}
-
-// An unused name under which a file or directory is kept when join replaces it.
-std::string backup_name(const std::string& path) {
-    auto name = path + ".before-pgcm";
-    for (int number = 2; exists(name).value_or(false); ++number) name = fmt::format("{}.before-pgcm-{}", path, number);
-    return name;
 }
 
 class Join {
@@ -110,7 +104,8 @@ class Join {
         if (is_mount_point(server_.data_dir))
             steps.step("mount_point", "prepare the mount point " + server_.data_dir,
                        [&] { return prepare_mount_point(server_); });
-        const bool has_files = exists(server_.config_dir() + "/postgresql.conf").value_or(true);
+        const bool has_files =
+            exists(server_.config_dir() + "/postgresql.conf").value_or(true) && !is_unfinished_server(server_.data_dir);
         if (!server_.exists && server_.is_debian_cluster() && !has_files)
             steps.step("create", "create server " + server_.called(), [&] { return create_debian_cluster(); });
         if (server_.exists && !is_standby_)
@@ -242,7 +237,8 @@ class Join {
     // The clone replaces the directory. An interrupted join has left only configuration files and parts of a server.
     Result<void> check_directory_is_unused() const {
         const auto names = names_in(server_.data_dir).value_or(Paths{});
-        if (std::ranges::any_of(names, server::is_postgres_directory)) return {};
+        if (std::ranges::any_of(names, server::is_postgres_directory) || is_unfinished_server(server_.data_dir))
+            return {};
 
         const auto is_expected = [&](const std::string& name) {
             const auto is_installed = [&](const auto& file) {
@@ -350,12 +346,14 @@ class Join {
     // Only its files in /etc are needed.
     StepResult create_debian_cluster() {
         if (auto done = create_server(server_); !done) return fail(done.error());
-        const auto created = find_server(server_.data_dir, server_.bin_dir);
-        if (!created) return fail(created.error());
-        server_.port = created->port;
         has_default_files_ = true;
 
         auto done = remove_data_directory(server_);
+        if (done) done = end_creation(server_);
+        if (done)
+            done = find_server(server_.data_dir, server_.bin_dir).map([&](const HostServer& created) {
+                server_.port = created.port;
+            });
         if (done) done = plan_configuration();
         return server::with_detail(done, "port " + server_.port);
     }

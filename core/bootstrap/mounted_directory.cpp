@@ -1,5 +1,7 @@
 #include "bootstrap/mounted_directory.hpp"
 
+#include <fmt/format.h>
+
 #include "bootstrap/programs.hpp"
 #include "os/removal.hpp"
 #include "os/sync.hpp"
@@ -30,6 +32,12 @@ Result<std::string> prepare_mount_point(const HostServer& server) {
         return fail(ErrorCode::refused, set.error().what,
                     "give it to the user " + server.owner + ", or run this command as root");
     return "";
+}
+
+std::string backup_name(const std::string& path) {
+    auto name = path + ".before-pgcm";
+    for (int number = 2; exists(name).value_or(false); ++number) name = fmt::format("{}.before-pgcm-{}", path, number);
+    return name;
 }
 
 Result<void> move_data_directory(const HostServer& server, const std::string& backup) {

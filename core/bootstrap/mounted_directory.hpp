@@ -8,6 +8,8 @@ namespace pgcm::bootstrap {
 // Error: refused, if lost+found has files and there is no server yet.
 Result<std::string> prepare_mount_point(const HostServer& server);
 
+// An unused name under which a file or directory is kept when pgcm replaces it.
+std::string backup_name(const std::string& path);
 // Moves the stopped server to `backup`. Out of a mount point it is copied, and removed once the copy is on disk.
 Result<void> move_data_directory(const HostServer& server, const std::string& backup);
 // Leaves a mount point empty.

@@ -5,6 +5,7 @@ import os
 import re
 import shlex
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -42,6 +43,13 @@ def files_of(node):
                     status = path.lstat()
                     found[str(path.relative_to(node.cluster.dir))] = status.st_mode, status.st_uid, contents_of(path)
     return found
+
+
+def is_changed_since(path, moment):
+    try:
+        return path.stat().st_ctime >= moment
+    except FileNotFoundError:
+        return False
 
 
 def differences(files, others):
@@ -155,6 +163,55 @@ class Members(AfterSuccess):
         self.cut_after(survivor, "sudo pgcm hand-back --yes")
         self.write("without pgcm")
         self.assert_notes([*notes, "alone", "without pgcm"])
+
+
+class WhileCreating(AfterSuccess):
+    """Each repetition of the command is cut again, at a later moment of initdb and pg_createcluster."""
+
+    def cut_while_creating(self, node, line, *paths):
+        for path in map(node.machine.stored, paths):
+            node.machine.put("/run/line", line)
+            began = time.time()
+            node.shell("systemd-run sh -c 'sleep 0.5; sh /run/line >/srv/output 2>&1'").expect(0)
+            # Not until(), whose pauses are longer than these moments.
+            while not is_changed_since(path, began):
+                if time.time() > began + 30:
+                    self.fail(f"no {path}: {node.shell('cat /srv/output').out}")
+                time.sleep(0.002)
+            node.machine.power_off(flushes_journal=True)
+            node.machine.boot()
+        return node.shell(line, seconds=180).expect(0).out
+
+
+class WhileCreatingADebianCluster(WhileCreating):
+    size = 2
+
+    def test_init_and_join(self):
+        paths = ["var/lib/postgresql/15/main/PG_VERSION", "var/lib/postgresql/15/main/base/5",
+                 "etc/postgresql/15/main/postgresql.conf", "etc/postgresql/15/main/environment"]
+        first, second = self.cluster
+        line = self.cut_while_creating(first, "sudo pgcm init --yes", *paths)
+        first.shell("sudo -u postgres psql -c 'CREATE TABLE kept AS SELECT 42'").expect(0)
+        self.cut_while_creating(second, line, *paths)
+
+        self.cluster.cut_power()
+        for node in self.cluster:
+            node.machine.boot()
+        for node in self.cluster:
+            node.shell("sudo pgcm status --wait --timeout 60s", seconds=90).expect(0)
+            self.assertEqual(node.shell("sudo -u postgres psql -XAtc 'TABLE kept'").expect(0).out, "42\n")
+            self.assertEqual(node.shell("find /var/lib/postgresql -name '*.pgcm-creating'").out, "")
+            self.assertRegex(node.shell("pg_lsclusters -h").expect(0).out, r"\A15 +main +5432 +online.*\n\Z")
+
+
+class WhileCreatingADirectory(WhileCreating):
+    size = 1
+
+    def test_init(self):
+        node, = self.cluster
+        data = "var/lib/postgresql/own/data"
+        self.cut_while_creating(node, f"sudo pgcm init --yes --pgdata /{data}", f"{data}/PG_VERSION", f"{data}/base/5")
+        self.assertEqual(node.shell("sudo -u postgres psql -XAtc 'SHOW data_directory'").expect(0).out, f"/{data}\n")
 
 
 class Settings(AfterSuccess):
