@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Literal
 
 Outcome = Literal["passed", "failed", "skipped", "not run"]
+TEST_VARIABLES = ("PGCM_TEST_", "PGCM_REWRITE", "GTEST_")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,8 +34,9 @@ def source_files(source: Path) -> list[Path]:
 
 
 def tree_hash(source: Path) -> str:
-    """Of the files as they are, so committing them changes nothing."""
-    digest = hashlib.sha256()
+    """Of the files as they are, so committing them changes nothing, and of the variables that change a test."""
+    settings = sorted(pair for pair in os.environ.items() if pair[0].startswith(TEST_VARIABLES))
+    digest = hashlib.sha256(json.dumps(settings).encode())
     for path in sorted(source_files(source), key=str):
         if path.is_file():
             text = path.read_bytes()

@@ -9,6 +9,7 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 from xml.etree import ElementTree
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "runner"))
@@ -114,6 +115,12 @@ class Queue(unittest.TestCase):
         (self.source / "rule.cpp").write_text("broken\n")
         entry = self.entry("stasher", "echo mended >../rule.cpp; echo broken >../rule.cpp")
         self.assertIn("1 not run", self.run_all(entry)[1])
+
+    def test_a_result_holds_only_for_its_settings(self):
+        entry = self.entry("good", "true")
+        with mock.patch.dict(os.environ, GTEST_FILTER="One.*"):
+            self.assertEqual(self.run_all(entry)[0], 0)
+        self.assertIn("1 not run", self.summary(entry)[1])
 
     def test_a_case_that_ends_its_program_fails(self):
         (self.source / "exits.py").write_text(
