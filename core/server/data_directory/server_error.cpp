@@ -41,8 +41,8 @@ std::string exit_error(const std::string& log) {
     const auto rest = log.substr(error_at);
     const auto has = [&rest](const char* text) { return rest.find(text) != std::string::npos; };
     // An invalid configuration file ends the postmaster before it logs anything else.
-    const bool has_exited =
-        has("database system is shut down") || has("startup process (PID") || has("configuration file");
+    const bool has_exited = has("database system is shut down") || has("startup process (PID") ||
+                            error.find("configuration file") != std::string::npos;
     return has_exited && !has("shutdown request") && !has("ready to accept") ? error : "";
 }
 

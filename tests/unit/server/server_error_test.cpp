@@ -14,6 +14,9 @@ TEST(ExitError, IsOnlyAnErrorThatEndedTheServer) {
     EXPECT_EQ(exit_error(log + "LOG:  received fast shutdown request\nLOG:  database system is shut down\n"), "");
     EXPECT_EQ(exit_error(log + exit + "LOG:  database system is ready to accept connections\n"), "");
     EXPECT_EQ(exit_error(exit), "");
+    EXPECT_EQ(exit_error(log + "LOG:  received SIGHUP, reloading configuration files\n"), "");
+    const std::string invalid = "FATAL:  configuration file \"/etc/postgresql.conf\" contains errors";
+    EXPECT_EQ(exit_error(log + invalid + "\n"), invalid);
 
     const std::string request = "LOG:  received fast shutdown request\n";
     const std::string shut_down = "LOG:  database system is shut down\n";
