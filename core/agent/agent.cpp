@@ -130,6 +130,8 @@ std::string Agent::status_message() const {
         const bool is_archiving = local.role == Role::primary && local.archives && host_checks_;
         if (const auto window = is_archiving ? host_checks_->backup_window() : std::nullopt)
             message = with_backup_window(std::move(message), *window);
+        if (host_checks_ && host_checks_->has_unsynced_files())
+            message = failover::with_unsynced_files(std::move(message));
         message = failover::with_unreachable_witnesses(std::move(message), *last_view_);
         message = failover::with_host_alerts(std::move(message), alerts, *last_view_);
     }
@@ -181,6 +183,7 @@ failover::Output Agent::step(failover::Learned learned) {
     if (output.state) write_state(*output.state);
     if (options_.for_real()) {
         observer_.prober().beat(heartbeat());
+        if (output.turn) host_checks_->sync_after_fsync_off(*output.turn->view.local_node(), began);
         host_checks_->refresh(began);
         observer_.prober().say(status_message());
     }

@@ -1,11 +1,13 @@
 #include "agent/host_checks.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <sstream>
 
 #include "config/load.hpp"
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
+#include "server/data_directory/data_directory.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -61,6 +63,24 @@ bool HostChecks::is_backup_worker_due(bool is_primary, WallTime now) const {
     // The clock may have been set back.
     const bool is_time = now >= status->next_run || status->next_run > now + 1h;
     return is_time || backup_.has_request || status->was_primary != is_primary;
+}
+
+void HostChecks::sync_after_fsync_off(const Observation& local, BootTime now) {
+    if (std::ranges::count(local.weak_durability, "fsync", &WeakDurability::setting) > 0) {
+        fsync_seen_off_at_ = now;
+        return;
+    }
+    if (!fsync_seen_off_at_ || local.reach != Reach::accepting || running_ || now < sync_due_) return;
+
+    sync_due_ = now + host_check_period;
+    running_ = thread_.submit(
+        [this, data_dir = config_.server.data_dir, seen_off_at = fsync_seen_off_at_, post = poster_.post()] {
+            const bool is_synced = server::sync_data_directory(data_dir).has_value();
+            post([this, is_synced, seen_off_at] {
+                if (is_synced && fsync_seen_off_at_ == seen_off_at) fsync_seen_off_at_.reset();
+                running_ = false;
+            });
+        });
 }
 
 void HostChecks::refresh(BootTime now) {

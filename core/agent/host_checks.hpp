@@ -2,6 +2,7 @@
 // Periodic checks of the local host for problems that no query shows.
 #include "config/config.hpp"
 #include "model/alert.hpp"
+#include "model/observation.hpp"
 #include "node/backup_status.hpp"
 #include "node/disk_writer.hpp"
 
@@ -17,6 +18,11 @@ class HostChecks {
     const Alerts& alerts() const { return alerts_; }
     // Why the configuration file is invalid; empty: it is valid.
     const std::string& configuration_error() const { return file_.error; }
+
+    // Syncs the data directory in the background once fsync is on again. The server does not: its checkpoints have
+    // passed over those files, and ALTER SYSTEM wrote the new value itself without fsync.
+    void sync_after_fsync_off(const Observation& local, BootTime now);
+    bool has_unsynced_files() const { return fsync_seen_off_at_.has_value(); }
 
     // Empty unless the backup worker has last run on a primary.
     std::optional<BackupWindow> backup_window() const { return backup_.status ? backup_.status->window : std::nullopt; }
@@ -37,6 +43,8 @@ class HostChecks {
     node::DiskWriter thread_;  // its own, so that a stalled data directory does not delay the state file
     BootTime due_;
     bool running_ = false;
+    std::optional<BootTime> fsync_seen_off_at_;  // empty: the data directory has been synced since
+    BootTime sync_due_;
     Alerts alerts_;
     CheckedFile file_;
     BackupFiles backup_;

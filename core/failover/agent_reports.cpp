@@ -23,6 +23,7 @@ constexpr std::array host_alerts{AlertCode::server_exited,       AlertCode::star
                                  AlertCode::backup_failed,       AlertCode::restore_unfinished};
 
 constexpr std::string_view witnesses_key = "no_login";
+constexpr std::string_view unsynced_files_key = "unsynced_files";
 // A message that does not fit is lost as a whole, and with it the agent's promises. This covers the comment around it,
 // the server's terminator, and the items that follow.
 constexpr std::size_t status_overhead = 40;
@@ -102,6 +103,17 @@ std::string with_unreachable_witnesses(std::string message, const View& view) {
             list += fmt::format("{}{}", list.empty() ? "" : ",", i);
     }
     return with_status_value(std::move(message), witnesses_key, list);
+}
+
+std::string with_unsynced_files(std::string message) {
+    return with_status_value(std::move(message), unsynced_files_key, "1");
+}
+
+std::vector<WeakDurability> weak_durability_of(const Observation& node, const View& view) {
+    auto settings = node.weak_durability;
+    if (!status_value(all_messages(node, view), unsynced_files_key).empty())
+        settings.push_back({"fsync", "not yet in effect", ""});
+    return settings;
 }
 
 std::string with_host_alerts(std::string message, const Alerts& alerts, const View& view) {

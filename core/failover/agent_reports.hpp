@@ -14,8 +14,13 @@ bool is_logged_in(const Observation& node, const Observation& voter, const View&
 
 // Each appends to an agent's status message; older agents ignore that.
 std::string with_unreachable_witnesses(std::string message, const View& view);
+// The local server has written files with fsync off, which the agent has not synced since.
+std::string with_unsynced_files(std::string message);
 // The alerts' messages are cut to what the servers of the view can show.
 std::string with_host_alerts(std::string message, const Alerts& alerts, const View& view);
+
+// The server's own settings, and fsync for as long as its agent reports unsynced files.
+std::vector<WeakDurability> weak_durability_of(const Observation& node, const View& view);
 
 bool is_host_alert(AlertCode code);
 // Those in the status message of that node's agent.

@@ -36,10 +36,10 @@ void add_agent_alerts(const Observation& node, const View& view, const Policy& p
 }
 
 // Settings of roles and databases replicate, so those of the primary stand for all.
-void add_durability_alert(const Observation& node, const Policy& policy, Alerts& alerts) {
+void add_durability_alert(const Observation& node, const View& view, const Policy& policy, Alerts& alerts) {
     const bool is_primary = node.role == Role::primary;
     const bool commits_should_wait = policy.sync_mode != SyncMode::off && confirming_standbys(policy) > 0;
-    for (const auto& [setting, value, scope] : node.weak_durability) {
+    for (const auto& [setting, value, scope] : weak_durability_of(node, view)) {
         const bool skips_standbys = scope.empty() && value != "remote_write" && commits_should_wait;
         const bool matters = setting == "fsync" || skips_standbys || counts_nodes(policy);
         if (!matters || (!scope.empty() && !is_primary)) continue;
@@ -115,7 +115,7 @@ Alerts assess_readiness(const View& view, const Policy& policy) {
     if (auto alert = out_of_sync_alert(view, policy)) alerts.push_back(std::move(*alert));
     for (const auto* node : view.servers()) {
         add_agent_alerts(*node, view, policy, alerts);
-        if (policy.find_copy(node->node) == nullptr) add_durability_alert(*node, policy, alerts);
+        if (policy.find_copy(node->node) == nullptr) add_durability_alert(*node, view, policy, alerts);
         if (node->archive_stall >= longest_archive_stall)
             alerts.push_back({AlertCode::archive_failing,
                               Severity::warning,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "failover/agent_reports.hpp"
 #include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
 #include "model/agent_status.hpp"
@@ -55,8 +56,9 @@ std::string present_loss_clause(const Observation& primary, const View& view, co
         return configured_loss_clause(policy);
 
     for (const auto& node : view.nodes) {
-        if (node.weak_durability.empty()) continue;
-        const auto& [setting, value, scope] = node.weak_durability.front();
+        const auto weak = failover::weak_durability_of(node, view);
+        if (weak.empty()) continue;
+        const auto& [setting, value, scope] = weak.front();
         return printable(fmt::format("commits can be lost, because {} is {} {}", setting, value,
                                      scope.empty() ? "on " + node.node.str() : "for " + scope));
     }

@@ -96,7 +96,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
      {"warning or critical",
       "Critical for the primary's own setting. fsync counts always, and synchronous_commit off or local if commits "
       "should wait for a standby. With sync.strict, remote_write and settings of roles and databases count too. A "
-      "session's SET cannot be seen."}},
+      "session's SET cannot be seen. fsync is in effect again once the agent has synced the data directory."}},
     {AlertCode::archive_failing, {"warning", "For a minute."}},
     {AlertCode::agent_cannot_connect, {"warning", "Only for a voter that accepts connections from here."}},
     {AlertCode::replication_refused, {"warning", "From the checks of pgcm config check, which each agent repeats."}},

@@ -230,6 +230,33 @@ class Settings(AfterSuccess):
         self.survives("rotate --yes")
 
 
+class BulkLoad(AfterSuccess):
+    def test_fsync_is_turned_on_again(self):
+        self.set_up()
+        primary = self.cluster.primary()
+
+        def is_lossless():
+            return self.cluster.status(primary)["guarantee"]["lossless"]
+
+        self.pgcm(primary, "settings", "--yes", "fsync=off").expect(0)
+        until("each agent warns", lambda: all(f"fsync is off on {node.name}" in node.log() for node in self.cluster))
+        primary.sql("CREATE TABLE loaded AS SELECT generate_series(1, 10000)")
+        for node in self.cluster:
+            node.sql("CHECKPOINT", 30)
+        self.assertFalse(is_lossless())
+
+        self.pgcm(primary, "settings", "--yes", "fsync=on").expect(0)
+        until("the guarantee holds again", is_lossless)
+        for node in self.cluster:
+            node.sql("CHECKPOINT", 30)  # crash recovery now begins after the load
+        self.cluster.cut_power()
+        for node in self.cluster:
+            node.machine.boot()
+        self.cluster.healthy(60)
+        self.assert_all_answer("SELECT count(*) FROM loaded", 10000)
+        self.assert_all_answer("SHOW fsync", "on")
+
+
 class PlannedWork(AfterSuccess):
     def make_cluster(self):
         cluster = PooledHosts(loop_disks=True)

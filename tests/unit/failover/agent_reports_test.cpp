@@ -199,4 +199,14 @@ TEST_F(EvidenceAlerts, HostsRespondIfTheyRefuseOrStream) {
     EXPECT_TRUE(majority_responds(view));
 }
 
+TEST(UnsyncedFiles, WeakenTheDurabilityOfThatNode) {
+    WatchedCluster cluster;
+    cluster.reports(cluster.b(), with_unsynced_files("promises"));
+    EXPECT_TRUE(weak_durability_of(cluster.a(), cluster.view).empty());
+    EXPECT_EQ(weak_durability_of(cluster.b(), cluster.view).at(0), (WeakDurability{"fsync", "not yet in effect", ""}));
+
+    cluster.b().weak_durability = {{"fsync", "off", ""}};
+    EXPECT_EQ(weak_durability_of(cluster.b(), cluster.view).at(0).value, "off");
+}
+
 }  // namespace pgcm::failover::agent_reports_test
