@@ -70,12 +70,14 @@ def main() -> int:
         if not (options.list or options.summary):
             parser.error("another run is using this checkout")
 
-    entries = select(options)
+    # A mistyped pattern beside a valid one would pass without its test.
+    known = registered()
     for pattern in options.patterns:
-        if not any(entry.matches(pattern) for entry in entries):
-            print(f'tests/run: no test matches "{pattern}"', file=sys.stderr)
+        if not any(entry.matches(pattern) for entry in known):
+            parser.error(f'no test matches "{pattern}"')
+    entries = select(options)
     if not entries:
-        return 2
+        parser.error(f'no test matches "{"|".join(options.patterns)}"')
 
     if options.times:
         times = results.times()

@@ -54,7 +54,8 @@ class Tiers(unittest.TestCase):
     def test_wrong_usage(self):
         for words, error in ((["--full", "nosuch"], 'unknown group "nosuch"'), (["hosts"], "needs --full"),
                              (["--quick", "--full"], "cannot be combined"), (["-R"], "needs a pattern"),
-                             (["--fast"], 'unknown option "--fast"'), (["--release", "wal"], "runs every test")):
+                             (["--fast"], 'unknown option "--fast"'), (["--release", "wal"], "runs every test"),
+                             (["--list", "-R", "tiers", "-R", "mistyped"], 'no test matches "mistyped"')):
             refused = run(TESTS / "run", *words)
             self.assertEqual(refused.returncode, 2, words)
             self.assertIn(error, refused.stdout)
