@@ -108,6 +108,11 @@ class Join {
             exists(server_.config_dir() + "/postgresql.conf").value_or(true) && !is_unfinished_server(server_.data_dir);
         if (!server_.exists && server_.is_debian_cluster() && !has_files)
             steps.step("create", "create server " + server_.called(), [&] { return create_debian_cluster(); });
+        // Left by an interrupted init. The clone would replace whatever has been put there since.
+        if (!server_.is_debian_cluster() && is_unfinished_server(server_.data_dir))
+            steps.step("make_room", "move the half-created server aside", [&] {
+                return server::with_detail(begin_creation(server_).and_then([&] { return end_creation(server_); }), "");
+            });
         if (server_.exists && !is_standby_)
             steps.step("make_room", "move the existing data directory aside", [&] { return move_server_aside(); });
         if (is_standby_ && server_.runs)

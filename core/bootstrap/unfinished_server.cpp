@@ -78,7 +78,7 @@ Result<void> begin_creation(const HostServer& server) {
     // An ordinary user may own nothing but the data directory.
     const auto parent = parent_of(server.data_dir);
     if (refusal(parent, to_write)) return {};
-    return write_file(creation_marker(server.data_dir), "pgcm is creating this server\n");
+    return write_file(creation_marker(server.data_dir), "");
 }
 
 Result<void> end_creation(const HostServer& server) {

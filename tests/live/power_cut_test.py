@@ -180,6 +180,9 @@ class WhileCreating(AfterSuccess):
                 time.sleep(0.002)
             node.machine.power_off(flushes_journal=True)
             node.machine.boot()
+
+    def complete_after_cuts(self, node, line, *paths):
+        self.cut_while_creating(node, line, *paths)
         return node.shell(line, seconds=180).expect(0).out
 
 
@@ -190,9 +193,9 @@ class WhileCreatingADebianCluster(WhileCreating):
         paths = ["var/lib/postgresql/15/main/PG_VERSION", "var/lib/postgresql/15/main/base/5",
                  "etc/postgresql/15/main/postgresql.conf", "etc/postgresql/15/main/environment"]
         first, second = self.cluster
-        line = self.cut_while_creating(first, "sudo pgcm init --yes", *paths)
+        line = self.complete_after_cuts(first, "sudo pgcm init --yes", *paths)
         first.shell("sudo -u postgres psql -c 'CREATE TABLE kept AS SELECT 42'").expect(0)
-        self.cut_while_creating(second, line, *paths)
+        self.complete_after_cuts(second, line, *paths)
 
         self.cluster.cut_power()
         for node in self.cluster:
@@ -205,13 +208,20 @@ class WhileCreatingADebianCluster(WhileCreating):
 
 
 class WhileCreatingADirectory(WhileCreating):
-    size = 1
+    size = 2
 
-    def test_init(self):
-        node, = self.cluster
+    def test_init_again_or_join_instead(self):
+        first, second = self.cluster
         data = "var/lib/postgresql/own/data"
-        self.cut_while_creating(node, f"sudo pgcm init --yes --pgdata /{data}", f"{data}/PG_VERSION", f"{data}/base/5")
-        self.assertEqual(node.shell("sudo -u postgres psql -XAtc 'SHOW data_directory'").expect(0).out, f"/{data}\n")
+        init = f"sudo pgcm init --yes --pgdata /{data}"
+        line = self.complete_after_cuts(first, init, f"{data}/PG_VERSION", f"{data}/base/5")
+
+        self.cut_while_creating(second, init, f"{data}/PG_VERSION")
+        second.shell(f"sudo -u postgres touch /{data}/notes.txt").expect(0)
+        second.shell(line, seconds=180).expect(0)
+        self.assertTrue(second.machine.stored(f"{data}.before-pgcm/notes.txt").exists())
+        for node in self.cluster:
+            self.assertEqual(node.shell("sudo -u postgres psql -XAtc 'SHOW data_directory'").out, f"/{data}\n")
 
 
 class Settings(AfterSuccess):
