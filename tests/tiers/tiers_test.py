@@ -60,6 +60,11 @@ class Tiers(unittest.TestCase):
             self.assertEqual(refused.returncode, 2, words)
             self.assertIn(error, refused.stdout)
 
+    def test_hosts_need_a_cgroup_hierarchy(self):
+        without_cgroups = ["unshare", "--mount", "sh", "-c", 'umount --all --lazy --types cgroup2; exec "$@"', "sh"]
+        done = run(TESTS / "needs", "root", "--", *without_cgroups, TESTS / "needs", "hosts", "--", "true")
+        self.assertEqual(done.returncode, 77, done.stdout)
+
     def test_a_failing_live_test_keeps_its_logs_and_nothing_else(self):
         failed = run(sys.executable, "-B", "-c", FAILING_SCENARIO, cwd=TESTS / "live")
         self.assertIn("AssertionError: on purpose", failed.stdout)
