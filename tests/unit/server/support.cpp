@@ -8,6 +8,7 @@
 #include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 
 #include "os/guard.hpp"
 #include "os/process.hpp"
@@ -43,7 +44,10 @@ void put(const std::string& path, const std::string& text) {
 }
 std::string get(const std::string& path) {
     std::ifstream file{path, std::ios::binary};
-    return {std::istreambuf_iterator<char>{file}, {}};
+    // Not by iterators, which throw if the file is in /proc and its process ends meanwhile.
+    std::ostringstream text;
+    text << file.rdbuf();
+    return text.str();
 }
 bool there(const std::string& path) {
     struct stat facts {};
