@@ -54,7 +54,8 @@ Result<void> check_durability_applies(const config::Config& next, const KeyValue
     return {};
 }
 
-Result<config::Members> with_key_values(config::Members members, const KeyValues& values, const config::Config& now) {
+Result<config::Membership> with_key_values(config::Membership members, const KeyValues& values,
+                                           const config::Config& now) {
     for (const auto& [key, value] : values) {
         auto edited = config::with_key(std::move(members), key, value);
         if (!edited) return edited;
@@ -83,7 +84,7 @@ Result<int> edit_keys(KeyEdit edit, const std::vector<std::string>& arguments, c
     commands::MembersRequest request{.dry_run = flags.dry_run};
     request.reconfigures = {
         fmt::format("{} {}", name_of(edit), fmt::join(arguments, " ")),
-        [&](config::Members members) { return with_key_values(std::move(members), *values, *config); }};
+        [&](config::Membership members) { return with_key_values(std::move(members), *values, *config); }};
     return change_members(*config, "config set", std::move(request), flags, options);
 }
 

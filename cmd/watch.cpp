@@ -9,7 +9,7 @@ namespace {
 agent::RunOptions run_options(const Options& options, const config::Config& config) {
     agent::RunOptions run;
     run.verbosity = options.quiet ? -1 : options.verbosity;
-    run.reread = [path = config.path](const std::optional<config::Members>& told) {
+    run.reread = [path = config.path](const std::optional<config::Membership>& told) {
         return config::load(path, config::host_identity(), told);
     };
     return run;
@@ -65,7 +65,7 @@ Command add_serve(CLI::App& app, Options& options) {
                 if (!listen->empty()) config->serve.listen = *listen;
                 auto run = run_options(options, *config);
                 if (!listen->empty())
-                    run.reread = [reread = run.reread, listen](const std::optional<config::Members>& told) {
+                    run.reread = [reread = run.reread, listen](const std::optional<config::Membership>& told) {
                         auto fresh = reread(told);
                         if (fresh) fresh->serve.listen = *listen;
                         return fresh;

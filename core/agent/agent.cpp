@@ -278,7 +278,7 @@ asio::awaitable<void> Agent::read_members(NodeName from) {
 }
 
 // On disk before an agent works by it: the next one must not fall back to an older list.
-void Agent::keep_members(const config::Members& members) {
+void Agent::keep_members(const config::Membership& members) {
     // That of a recovery is stored between two agents, after the server of a dropped host has stopped.
     const bool is_recovery = failover::recovered_between(config_.policy.members.term, members.edition.term);
     if (!options_.acts || is_recovery) return around_.take_members(members);

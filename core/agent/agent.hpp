@@ -30,7 +30,7 @@ struct RunOptions {
     int verbosity = 0;
     bool is_held = false;  // by a major upgrade: it does not act, but clients must still reach the primary
     // For SIGHUP, and for a new list of members; a host without a node keeps none on disk, and is told its last one.
-    std::function<Result<config::Config>(const std::optional<config::Members>& told)> reread;
+    std::function<Result<config::Config>(const std::optional<config::Membership>& told)> reread;
     // Changes something: runs hooks, writes the state directory.
     bool for_real() const { return acts && !dry_run; }
     // Tends the poolers and the virtual IP address.
@@ -75,7 +75,7 @@ class Agent {
     void start_backup_worker(const View& view);
     void look_for_members(const View& view);
     asio::awaitable<void> read_members(NodeName from);
-    void keep_members(const config::Members& members);
+    void keep_members(const config::Membership& members);
     void check_for_proposed_witness();
     asio::awaitable<void> test_witness_login(config::Witness witness);
     void check_for_moves();

@@ -6,7 +6,6 @@
 
 #include "agent/agent.hpp"
 #include "config/stored_conninfo.hpp"
-#include "config/transition.hpp"
 #include "etcd/setup.hpp"
 #include "postgres/witness_record.hpp"
 
@@ -32,14 +31,14 @@ void Agent::check_for_proposed_witness() {
         const auto members = config::kept_members(directory, cluster);
         if (!members) return;
 
-        if (const auto endpoints = config::proposed_etcd(*members); !endpoints.empty())
+        if (const auto endpoints = members->proposed_etcd; !endpoints.empty())
             post([this, endpoints] {
                 auto proposal = config_;
                 proposal.lease.etcd.endpoints = endpoints;
                 if (!stopping_) asio::co_spawn(io_, test_etcd_login(std::move(proposal), around_.log), asio::detached);
             });
 
-        const auto witness = config::proposed_witness(*members);
+        const auto witness = members->proposed_witness;
         if (!witness) return;
         post([this, witness] {
             if (!stopping_)

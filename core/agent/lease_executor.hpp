@@ -28,7 +28,7 @@ struct AgentContext {
     // One NDJSON line a turn where something changed; may be empty.
     std::function<void(const std::string& line)> tell = {};
     // The cluster has a newer list of members, which is on disk now.
-    std::function<void(const config::Members&)> take_members = {};
+    std::function<void(const config::Membership&)> take_members = {};
     Guard* guard = nullptr;                     // of the local server; null where no lease is used
     failover::LeaseRecord inherited = {};       // what the last agent of this node left in the lease file
     node::WorkerLauncher* workers = nullptr;    // null where no planned operation is carried out

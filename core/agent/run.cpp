@@ -191,7 +191,9 @@ class Runner {
         Agent* running = nullptr;
         const bool is_held = options.acts != options_.acts;
         if (!is_held)
-            around.take_members = [this, &running](const config::Members& members) { take_members(members, *running); };
+            around.take_members = [this, &running](const config::Membership& members) {
+                take_members(members, *running);
+            };
         if (options.for_real() && !options.once) around.workers = &workers_;
         Agent agent(io, config, std::move(around), options, remembered);
         running = &agent;
@@ -245,7 +247,7 @@ class Runner {
         agent.stop();
     }
 
-    void take_members(const config::Members& members, Agent& agent) {
+    void take_members(const config::Membership& members, Agent& agent) {
         if (reload_ || ending_) return;
         const Facts edition{{"members", to_string(members.edition)}};
         if (options_.acts && failover::recovered_between(config_.policy.members.term, members.edition.term))
@@ -306,7 +308,7 @@ class Runner {
 
     // --- recovery from a lost majority (node/recovery.hpp)
 
-    void take_recovery(config::Members members, Agent& agent) {
+    void take_recovery(config::Membership members, Agent& agent) {
         if (members.has(*config_.local)) {
             auto fresh = options_.reread(members);
             if (!fresh)
@@ -318,7 +320,7 @@ class Runner {
                 return agent.stop_when_idle();
             }
             std::erase_if(fresh->nodes, [&](const config::Node& node) { return node.name == config_.local; });
-            members = config::members_of(*fresh, members.edition).value_or(config::Members{members.edition, {}});
+            members = config::members_of(*fresh, members.edition).value_or(config::Membership{members.edition, {}});
         }
         const std::string text = "the cluster was recovered without this host: pgcm stops the server and ends";
         log_.say(node::Level::error, "members", text, {{"hint", "`pgcm join` adds this host again"}});
@@ -418,7 +420,7 @@ class Runner {
     }
 
     const RunOptions& options_;
-    std::optional<config::Members> told_members_;
+    std::optional<config::Membership> told_members_;
     config::Config config_;
     SystemClock clock_;
     node::Log log_;
@@ -435,8 +437,8 @@ class Runner {
     std::vector<FileLock> data_directory_locks_;
     std::optional<Guard> guard_;
     failover::LeaseRecord inherited_;
-    std::optional<config::Members> recovered_;  // to store when the agent has ended
-    bool suspends_ = false;                     // for `pgcm recover`, when the agent has ended
+    std::optional<config::Membership> recovered_;  // to store when the agent has ended
+    bool suspends_ = false;                        // for `pgcm recover`, when the agent has ended
     std::string reload_error_;
     bool reload_ = false;
     bool ending_ = false;

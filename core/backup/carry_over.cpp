@@ -67,7 +67,7 @@ Result<std::string> capture_catalog(const bootstrap::HostServer& present) {
 }
 
 Result<Timeline> carry_over_catalog(const bootstrap::HostServer& restored, const std::string& captured,
-                                    const config::Config& config, const config::Members& members,
+                                    const config::Config& config, const config::Membership& members,
                                     const operation::PlannedOperation& operation) {
     const auto state = create_roles_and_schema(restored).and_then([&] { return read_server_state(restored); });
     const auto position =

@@ -13,7 +13,7 @@ Result<std::string> capture_catalog(const bootstrap::HostServer& present);
 // Runs those statements on a copy that was just promoted, and makes it the primary of these members, in their term.
 // Returns its timeline.
 Result<Timeline> carry_over_catalog(const bootstrap::HostServer& restored, const std::string& captured,
-                                    const config::Config& config, const config::Members& members,
+                                    const config::Config& config, const config::Membership& members,
                                     const operation::PlannedOperation& operation);
 
 // For a new cluster: removes all that refers to the lost one, so that none of its hosts can log in.

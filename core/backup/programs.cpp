@@ -6,7 +6,6 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <csignal>
-#include <nlohmann/json.hpp>
 
 #include "node/cipher.hpp"
 #include "os/files.hpp"
@@ -73,10 +72,6 @@ Result<std::string> long_output_of(const Invocation& invocation, const std::stri
     if (!outcome->ok()) return fail(failure_of(*outcome, invocation));
     if (!text) return fail(system_error("could not read", path, text.error().value()));
     return *text;
-}
-
-std::string json_text(const nlohmann::json& document) {
-    return document.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
 }
 
 }  // namespace pgcm::backup

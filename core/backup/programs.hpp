@@ -1,7 +1,7 @@
 #pragma once
 // Runs the programs of a backup or a restore, which may take hours. Blocks.
-#include <nlohmann/json_fwd.hpp>
 
+#include "model/json_reader.hpp"
 #include "os/process.hpp"
 
 namespace pgcm::backup {
@@ -20,8 +20,5 @@ Result<void> run_to_success(const Invocation& invocation, const Watch& watch = {
 Error failure_of(const Outcome& outcome, const Invocation& invocation);
 // Its standard output, of any length. It passes through a file in `work_dir`.
 Result<std::string> long_output_of(const Invocation& invocation, const std::string& work_dir);
-
-// Foreign text may be in any encoding.
-std::string json_text(const nlohmann::json& document);
 
 }  // namespace pgcm::backup

@@ -158,7 +158,7 @@ Result<InvitingCluster> contact_cluster(const std::string& member, const std::st
     return cluster;
 }
 
-std::optional<config::Members> current_members(const InvitingCluster& cluster, const HostServer& local) {
+std::optional<config::Membership> current_members(const InvitingCluster& cluster, const HostServer& local) {
     auto login = cluster.login;
     login.set("user", "pgcm").set("password", cluster.invitation.passwords.at("pgcm"));
     const auto stored = query(local, login, postgres::read_setting(postgres::members_setting));

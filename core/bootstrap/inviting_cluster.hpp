@@ -28,7 +28,7 @@ struct InvitingCluster {
 Result<InvitingCluster> contact_cluster(const std::string& member, const std::string& code);
 
 // As the primary has it now; empty if it cannot be read. The invitation may have expired during a long clone.
-std::optional<config::Members> current_members(const InvitingCluster& cluster, const HostServer& local);
+std::optional<config::Membership> current_members(const InvitingCluster& cluster, const HostServer& local);
 
 // Asks the agents to add this host to pg_hba.conf, and waits until the primary admits it. `config` is this host's.
 // Returns the block for the local pg_hba.conf, with the primary's values for the file and TLS.

@@ -73,8 +73,8 @@ struct MembersRequest {
     };
     std::optional<Alteration> alters{};
     struct Reconfiguration {
-        std::string action;                                            // "set sync.strict=true"
-        std::function<Result<config::Members>(config::Members)> edit;  // of the newest membership
+        std::string action;                                                  // "set sync.strict=true"
+        std::function<Result<config::Membership>(config::Membership)> edit;  // of the newest membership
     };
     std::optional<Reconfiguration> reconfigures{};
     std::optional<config::Witness> adds_witness{};

@@ -15,10 +15,10 @@ asio::awaitable<Result<void>> lock_membership(server::ServerConnection& primary,
     co_return fail(ErrorCode::busy, "another membership change is in progress", "try again when it is done");
 }
 
-asio::awaitable<Result<config::Members>> read_membership(server::ServerConnection& node) {
+asio::awaitable<Result<config::Membership>> read_membership(server::ServerConnection& node) {
     const auto stored = co_await node.get("read the members on", postgres::read_setting(postgres::members_setting));
     if (!stored) co_return fail(stored.error());
-    if (!stored->single()) co_return config::Members{};
+    if (!stored->single()) co_return config::Membership{};
 
     const auto members = config::read_setting(*stored->single());
     if (!members) co_return fail("could not parse the membership stored on " + node.called());
@@ -26,7 +26,7 @@ asio::awaitable<Result<config::Members>> read_membership(server::ServerConnectio
 }
 
 asio::awaitable<Result<void>> replace_membership(server::ServerConnection& primary, std::string cluster, Edition known,
-                                                 config::Members members) {
+                                                 config::Membership members) {
     // The session may have been reopened, and another command may have had the lock in between.
     if (auto locked = co_await lock_membership(primary, cluster); !locked) co_return locked;
     const auto stored = co_await read_membership(primary);

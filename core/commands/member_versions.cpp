@@ -3,16 +3,15 @@
 #include <algorithm>
 
 #include "config/load.hpp"
-#include "config/transition.hpp"
 
 namespace pgcm::commands {
 
-Result<config::Config> configuration_with(const config::Config& host, const config::Members& members) {
+Result<config::Config> configuration_with(const config::Config& host, config::Membership members) {
     const auto file = config::read_file(host.path);
     if (!file) return fail(file.error());
 
-    auto config = config::parse(file->text, host.path, config::host_identity(), file->others_may_read,
-                                config::without_transition(members));
+    members.transition.reset();
+    auto config = config::parse(file->text, host.path, config::host_identity(), file->others_may_read, members);
     if (config) config->command_timeout = host.command_timeout;  // --timeout
     // The position in a generated file does not help the operator.
     if (!config && config.error().what.starts_with(config::members_path(host.state_dir)))
@@ -49,12 +48,12 @@ Result<config::Config> requested_configuration(config::Config config, const Memb
     return fail(ErrorCode::usage, ignored.key + ": " + ignored.what, ignored.hint);
 }
 
-Result<config::Members> membership_version(config::Config config, std::optional<Transition> transition) {
+Result<config::Membership> membership_version(config::Config config, std::optional<Transition> transition) {
     for (auto& node : config.nodes)
         if (transition && std::ranges::count(transition->asynchronous, node.name) > 0) node.synchronous = false;
 
     auto members = config::members_of(config, {});
-    if (members && transition) return config::with_transition(*members, *transition);
+    if (members) members->transition = std::move(transition);
     return members;
 }
 

@@ -6,7 +6,7 @@
 namespace pgcm::commands {
 
 // The configuration file of `host` with that membership, ignoring its transition.
-Result<config::Config> configuration_with(const config::Config& host, const config::Members& members);
+Result<config::Config> configuration_with(const config::Config& host, config::Membership members);
 
 // The configuration without the temporary edits of an interrupted change.
 config::Config intended_configuration(config::Config config, const std::optional<Transition>& unfinished);
@@ -14,6 +14,6 @@ config::Config intended_configuration(config::Config config, const std::optional
 // The configuration after the request. A member that is already added or removed is no error.
 Result<config::Config> requested_configuration(config::Config config, const MembersRequest& request);
 
-Result<config::Members> membership_version(config::Config config, std::optional<Transition> transition);
+Result<config::Membership> membership_version(config::Config config, std::optional<Transition> transition);
 
 }  // namespace pgcm::commands

@@ -11,7 +11,6 @@
 #include "commands/witness.hpp"
 #include "config/etcd.hpp"
 #include "config/moves.hpp"
-#include "config/transition.hpp"
 #include "etcd/setup.hpp"
 #include "failover/membership/change.hpp"
 #include "failover/membership/change_checks.hpp"
@@ -123,7 +122,7 @@ class MembersCommand {
     }
 
     Outcome change_etcd_votes(int votes) {
-        auto target = with_etcd_votes(intended_configuration(config_, config::transition_of(stored_)), votes);
+        auto target = with_etcd_votes(intended_configuration(config_, stored_.transition), votes);
         if (!target) co_return fail(target.error());
         auto done = plan(std::move(*target));
         if (!done) co_return done;
@@ -163,7 +162,7 @@ class MembersCommand {
         if (accepts_as(Role::standby, *seen)) node->delay = std::max(node->delay, seen->replay_delay.value_or(0ms));
     }
 
-    Result<config::Members> local_membership() const {
+    Result<config::Membership> local_membership() const {
         if (auto kept = config::kept_members(config_.state_dir, config_.cluster)) return *kept;
 
         // The file of a new host has its node already; those of the other hosts do not.
@@ -224,7 +223,7 @@ class MembersCommand {
     }
 
     Result<void> plan_request() {
-        const auto current = intended_configuration(config_, config::transition_of(stored_));
+        const auto current = intended_configuration(config_, stored_.transition);
         auto target = requested_configuration(current, request_);
         if (!target) return fail(target.error());
 
@@ -235,7 +234,7 @@ class MembersCommand {
 
     // As if etcd had no more than so many votes, before and after.
     Result<void> plan(config::Config target, int etcd_votes = std::numeric_limits<int>::max()) {
-        const auto unfinished = config::transition_of(stored_);
+        const auto unfinished = stored_.transition;
         original_ = intended_configuration(config_, unfinished);
         target_ = std::move(target);
 
@@ -431,13 +430,15 @@ class MembersCommand {
         co_return Result<void>{};
     }
 
-    Result<config::Members> membership_for(const failover::MembersVersion& version) const {
+    Result<config::Membership> membership_for(const failover::MembersVersion& version) const {
         using Base = failover::MembersVersion::Base;
         if (version.base == Base::stored) {
-            auto members = config::with_proposed_etcd(config::with_proposed_witness(stored_, std::nullopt), {});
-            if (!version.proposes_witness) return members;
-            return has_new_etcd() ? config::with_proposed_etcd(members, target_.lease.etcd.endpoints)
-                                  : config::with_proposed_witness(members, request_.adds_witness);
+            auto members = stored_;
+            members.proposed_etcd.clear();
+            members.proposed_witness.reset();
+            if (version.proposes_witness && has_new_etcd()) members.proposed_etcd = target_.lease.etcd.endpoints;
+            if (version.proposes_witness && !has_new_etcd()) members.proposed_witness = request_.adds_witness;
+            return members;
         }
         return membership_version(version.base == Base::target ? target_ : original_, version.transition);
     }
@@ -462,8 +463,8 @@ class MembersCommand {
     std::string summary_;
     SystemClock clock_;
     postgres::Resolver resolver_;
-    config::Members stored_;  // the newest version
-    config::Config config_;   // by that version
+    config::Membership stored_;  // the newest version
+    config::Config config_;      // by that version
     config::Config original_;
     config::Config target_;
     std::optional<monitor::Observer> observer_;

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "config/transition.hpp"
 #include "node/pooler/checks.hpp"
 #include "operation/blocking_cluster.hpp"
 #include "os/files.hpp"
@@ -18,11 +17,10 @@ std::string node_at(const config::Config& config, const Address& address) {
 
 MembersRequest pooler_change(const std::string& action, NodeName name, std::optional<config::Pooler> added) {
     const auto edit = [name = std::move(name),
-                       added = std::move(added)](config::Members members) -> Result<config::Members> {
-        auto poolers = config::poolers_of(members);
-        std::erase_if(poolers, [&](const config::Pooler& pooler) { return pooler.name == name; });
-        if (added) poolers.push_back(*added);
-        return config::with_poolers(std::move(members), poolers);
+                       added = std::move(added)](config::Membership members) -> Result<config::Membership> {
+        std::erase_if(members.poolers, [&](const config::Pooler& pooler) { return pooler.name == name; });
+        if (added) members.poolers.push_back(*added);
+        return members;
     };
     return {.reconfigures = {{action, edit}}};
 }

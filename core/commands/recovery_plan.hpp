@@ -6,7 +6,7 @@
 namespace pgcm::commands {
 
 struct RecoveredCluster {
-    config::Members members;
+    config::Membership members;
     config::Config config;  // this host's, with these members
     RecoverySummary summary;
 };

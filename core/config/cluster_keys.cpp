@@ -97,7 +97,7 @@ bool is_cluster_wide(std::string_view key) {
     return std::ranges::find(cluster_wide_keys, key) != cluster_wide_keys.end();
 }
 
-ClusterKeys cluster_keys_of(const Members& members) {
+ClusterKeys cluster_keys_of(const Membership& members) {
     const auto root = table_if_valid(members.toml);
     if (!root) return {};
 
@@ -108,14 +108,14 @@ ClusterKeys cluster_keys_of(const Members& members) {
     return keys;
 }
 
-Members with_cluster_keys(Members members, const ClusterKeys& keys) {
+Membership with_cluster_keys(Membership members, const ClusterKeys& keys) {
     std::string section = keys.empty() ? "" : fmt::format("[{}]\n", cluster_wide_section);
     for (const auto& [key, value] : keys) section += fmt::format("{} = {}\n", key, value);
     members.toml = section + nodes_and_witnesses(members.toml);
     return members;
 }
 
-Result<Members> with_key(Members members, std::string_view key, const std::optional<std::string>& value) {
+Result<Membership> with_key(Membership members, std::string_view key, const std::optional<std::string>& value) {
     if (!is_cluster_wide(key)) return fail(not_cluster_wide(key));
     if (value && !is_utf8(*value)) return fail(ErrorCode::usage, fmt::format("the value of {} is not UTF-8", key));
 

@@ -13,11 +13,11 @@ inline constexpr std::string_view cluster_wide_section = "cluster_wide";
 // it, so commands, hooks, paths and secrets may not.
 bool is_cluster_wide(std::string_view key);
 
-ClusterKeys cluster_keys_of(const Members& members);
-Members with_cluster_keys(Members members, const ClusterKeys& keys);  // replaces all of them
+ClusterKeys cluster_keys_of(const Membership& members);
+Membership with_cluster_keys(Membership members, const ClusterKeys& keys);  // replaces all of them
 
 // With a value as typed on a command line (quorum, true, 7s), or without the key. parse() validates the value.
 // Error: usage, the key is unknown or not cluster-wide.
-Result<Members> with_key(Members members, std::string_view key, const std::optional<std::string>& value);
+Result<Membership> with_key(Membership members, std::string_view key, const std::optional<std::string>& value);
 
 }  // namespace pgcm::config

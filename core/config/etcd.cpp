@@ -116,7 +116,7 @@ std::vector<NodeName> etcd_voters(const Config& config) {
     return names;
 }
 
-std::string with_etcd_endpoints(std::string_view toml, const Members& members) {
+std::string with_etcd_endpoints(std::string_view toml, const Membership& members) {
     const auto root = table_if_valid(members.toml);
     const auto urls = root ? (*root)[cluster_wide_section].at_path(etcd_key).value_or(std::string{}) : "";
     return with_value(toml, "lease", "etcd", urls.empty() ? "" : toml_array(split_etcd_endpoints({urls})));

@@ -5,7 +5,7 @@
 namespace pgcm::config {
 
 class Reader;
-struct Members;
+struct Membership;
 
 inline constexpr const char* etcd_key = "lease.etcd";
 inline constexpr const char* first_etcd_voter = "etcd";
@@ -32,7 +32,7 @@ int intended_etcd_votes(const Config& config);
 std::vector<NodeName> etcd_voters(const Config& config);
 
 // The text of a configuration file whose lease.etcd is that of the membership.
-std::string with_etcd_endpoints(std::string_view toml, const Members& members);
+std::string with_etcd_endpoints(std::string_view toml, const Membership& members);
 
 void validate_etcd(Reader& reader, const Config& config);
 

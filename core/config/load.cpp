@@ -8,7 +8,6 @@
 #include "config/moves.hpp"
 #include "config/sources.hpp"
 #include "config/stored_conninfo.hpp"
-#include "config/transition.hpp"
 #include "config/upgraded_paths.hpp"
 #include "config/validate.hpp"
 #include "model/slot_names.hpp"
@@ -75,7 +74,7 @@ Config without_members(std::string_view toml, std::string_view path) {
 
 }  // namespace
 
-Result<Config> load(const std::string& path, const HostIdentity& around, const std::optional<Members>& told) {
+Result<Config> load(const std::string& path, const HostIdentity& around, const std::optional<Membership>& told) {
     const auto file = read_file(path);
     if (!file) return fail(file.error());
     const auto place = without_members(file->text, path);
@@ -88,7 +87,7 @@ Result<Config> load(const std::string& path, const HostIdentity& around, const s
 }
 
 Result<Config> parse(std::string_view toml, std::string_view path, const HostIdentity& around, bool others_may_read,
-                     const std::optional<Members>& members) {
+                     const std::optional<Membership>& members) {
     Config written;
     Reader file{toml, std::string{path}, false};
     list_keys(file, written);
@@ -102,17 +101,22 @@ Result<Config> parse(std::string_view toml, std::string_view path, const HostIde
         config.cluster_keys = cluster_keys_of(*members);
     }
     list_keys(reader, config);
-    if (members) std::ranges::copy(poolers_of(*members), std::back_inserter(config.poolers));
+    if (members) std::ranges::copy(members->poolers, std::back_inserter(config.poolers));
     const auto untrusted = members ? restrict_stored_conninfos(config, written) : std::vector<Override>{};
     auto& etcd = config.lease.etcd;
-    etcd.votes = members && !etcd.endpoints.empty() ? etcd_votes_of(*members) : intended_etcd_votes(config);
+    etcd.votes = members && !etcd.endpoints.empty() ? members->etcd_votes : intended_etcd_votes(config);
     validate(reader, config, around);
     if (reader.error()) return fail(*reader.error());
     fill_policy(config);
     config.sources = find_sources(config, file, written, members.has_value());
     config.sources.untrusted = untrusted;
     std::ranges::copy(untrusted, std::back_inserter(config.sources.overridden));
-    if (members) apply_transition(*members, config.policy);
+    if (!members) return config;
+
+    auto& policy = config.policy;
+    if (members->transition) members->transition->apply_to(policy);
+    // Validation has seen the keys, but not the transition.
+    if (policy.nodes.size() != 2 || policy.witnesses.empty()) policy.sync_adaptive = false;
     return config;
 }
 

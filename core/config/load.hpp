@@ -9,11 +9,11 @@ namespace pgcm::config {
 // Reads and parses the file, and the list of members that this host keeps unless one is told; blocks on both. Error:
 // usage, "path:line:column: section.key: what" and a hint.
 Result<Config> load(const std::string& path, const HostIdentity& around = host_identity(),
-                    const std::optional<Members>& told = {});
+                    const std::optional<Membership>& told = {});
 
 // The same for a text; touches nothing outside of it. `path` is for messages and Config.path. With `others_may_read`
 // a text that holds a secret is refused. `members`: in the place of those that the text names.
 Result<Config> parse(std::string_view toml, std::string_view path, const HostIdentity& around = {},
-                     bool others_may_read = false, const std::optional<Members>& members = {});
+                     bool others_may_read = false, const std::optional<Membership>& members = {});
 
 }  // namespace pgcm::config

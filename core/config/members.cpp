@@ -10,7 +10,6 @@
 #include "config/etcd.hpp"
 #include "config/nearest.hpp"
 #include "config/subcommands.hpp"
-#include "config/transition.hpp"
 #include "config/values.hpp"
 #include "model/json_reader.hpp"
 #include "os/files.hpp"
@@ -44,22 +43,22 @@ std::string sections_of_members(std::string_view toml) {
 
 }  // namespace
 
-bool Members::has(const NodeName& node) const {
+bool Membership::has(const NodeName& node) const {
     return toml.find("\nname = " + toml_readable(node.str()) + "\n") != std::string::npos;
 }
 
-std::string setting_text(const Members& members) {
-    return to_string(members.edition) + " " + members.toml;
+std::string setting_text(const Membership& members) {
+    return to_string(members.edition) + " " + members.text();
 }
 
-std::optional<Members> read_setting(std::string_view text) {
+std::optional<Membership> read_setting(std::string_view text) {
     const auto blank = text.find(' ');
     const auto edition = parse_edition(text.substr(0, blank));
     if (!edition || blank == std::string_view::npos) return std::nullopt;
-    return Members{*edition, std::string{text.substr(blank + 1)}};
+    return Membership::from_text(*edition, std::string{text.substr(blank + 1)});
 }
 
-Result<Members> members_of(const Config& config, Edition edition) {
+Result<Membership> members_of(const Config& config, Edition edition) {
     const auto refuse = [](const NodeName& name) {
         return fail(ErrorCode::usage, "the connection string of " + name.str() + " has a password",
                     "put it into a passfile: the list of members can be read by all users of the database");
@@ -77,11 +76,12 @@ Result<Members> members_of(const Config& config, Edition edition) {
     if (!etcd.endpoints.empty()) keys[etcd_key] = toml_string(fmt::format("{}", fmt::join(etcd.endpoints, ",")));
 
     auto members = with_cluster_keys({edition, sections_of_members(show(config))}, keys);
-    return with_poolers(with_etcd_votes(std::move(members), etcd.votes), config.poolers);
+    members.etcd_votes = std::max(etcd.votes, 1);
+    std::ranges::copy_if(config.poolers, std::back_inserter(members.poolers), &Pooler::of_cluster);
+    return members;
 }
 
-Members without_defaults(Members members) {
-    members = with_poolers(with_etcd_votes(std::move(members), 0), {});
+Membership without_defaults(Membership members) {
     Config one_node;
     one_node.nodes.resize(1);
     for (const auto& line : postgres::split(sections_of_members(show(one_node)), '\n'))
@@ -90,7 +90,7 @@ Members without_defaults(Members members) {
     return members;
 }
 
-Result<Members> altered(Members members, const NodeName& node, const std::vector<std::string>& keys) {
+Result<Membership> altered(Membership members, const NodeName& node, const std::vector<std::string>& keys) {
     const std::string header = "[[node]]\nname = " + toml_readable(node.str()) + "\n";
     const auto begin = members.toml.find(header);
     if (begin == std::string::npos)
@@ -123,22 +123,22 @@ std::string members_path(const std::string& state_dir) {
     return state_dir + "/members.json";
 }
 
-std::string members_document(const Members& members, const std::string& cluster) {
+std::string members_document(const Membership& members, const std::string& cluster) {
     return nlohmann::ordered_json{{"schema", schema},
                                   {"cluster", cluster},
                                   {"edition", to_string(members.edition)},
-                                  {"toml", members.toml}}
+                                  {"toml", members.text()}}
                .dump(2, ' ', true, nlohmann::json::error_handler_t::replace) +
            "\n";
 }
 
-std::optional<Members> kept_members(const std::string& state_dir, const std::string& cluster) try {
+std::optional<Membership> kept_members(const std::string& state_dir, const std::string& cluster) try {
     const auto text = pgcm::read_file(members_path(state_dir));
     if (!text || !*text) return std::nullopt;
     const auto document = read_json(**text);
     if (document.at("schema") != schema || document.at("cluster") != cluster) return std::nullopt;
     const auto edition = parse_edition(document.at("edition").get<std::string>());
-    return edition ? std::optional(Members{*edition, document.at("toml")}) : std::nullopt;
+    return edition ? std::optional(Membership::from_text(*edition, document.at("toml"))) : std::nullopt;
 } catch (const nlohmann::json::exception&) {
     return std::nullopt;
 }

@@ -105,7 +105,7 @@ Moves current_moves(Moves moves, const Config& stored, WallTime now) {
     return moves;
 }
 
-Members with_verified_moves(Members members, const Config& stored, const Moves& moves) {
+Membership with_verified_moves(Membership members, const Config& stored, const Moves& moves) {
     for (const auto& move : moves)
         if (move.is_verified && !has_lapsed(move, stored))
             members = altered(members, move.node, {"conninfo=" + move.to.str()}).value_or(members);

@@ -27,7 +27,7 @@ Result<Moves> parse_moves(const std::vector<std::string>& arguments, const Confi
 // Without those that have lapsed or expired.
 Moves current_moves(Moves moves, const Config& stored, WallTime now);
 // `stored` is the configuration by `members`.
-Members with_verified_moves(Members members, const Config& stored, const Moves& moves);
+Membership with_verified_moves(Membership members, const Config& stored, const Moves& moves);
 
 // In the state directory. All of these block.
 
@@ -37,7 +37,7 @@ Moves read_moves(const std::string& state_dir);
 Result<void> update_moves(const std::string& state_dir, const std::function<void(Moves&)>& change);
 
 struct StoredMembership {
-    Members members;
+    Membership members;
     Config config;  // without any move
 };
 // Error: usage, if this host keeps no membership.

@@ -84,7 +84,7 @@ std::string nodes_and_witnesses(std::string_view toml) {
 }
 
 // Both functions return an invalid text unchanged: loading it reports the error with its position.
-std::string with_members(std::string_view toml, const Members& members) {
+std::string with_members(std::string_view toml, const Membership& members) {
     auto root = table_if_valid(toml);
     if (!root) return std::string{toml};
 

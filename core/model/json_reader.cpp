@@ -12,4 +12,8 @@ nlohmann::ordered_json read_ordered_json(std::string_view text, IfMalformed if_m
     return nlohmann::ordered_json::parse(text, nullptr, if_malformed == IfMalformed::raise);
 }
 
+std::string json_text(const nlohmann::json& document) {
+    return document.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+}
+
 }  // namespace pgcm

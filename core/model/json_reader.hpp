@@ -11,4 +11,7 @@ enum class IfMalformed { raise, discard };
 nlohmann::json read_json(std::string_view text, IfMalformed if_malformed = IfMalformed::raise);
 nlohmann::ordered_json read_ordered_json(std::string_view text, IfMalformed if_malformed = IfMalformed::raise);
 
+// One line of ASCII. Foreign text in the document may be in any encoding.
+std::string json_text(const nlohmann::json& document);
+
 }  // namespace pgcm

@@ -10,7 +10,7 @@
 namespace pgcm::node {
 namespace {
 
-Result<void> store_membership(const config::Config& config, const config::Members& members) {
+Result<void> store_membership(const config::Config& config, const config::Membership& members) {
     return write_durably(config::members_path(config.state_dir), config::members_document(members, config.cluster));
 }
 
@@ -30,13 +30,13 @@ bool is_still_member(const config::Config& before, const config::Config& recover
     return node != nullptr && node->conninfo.addresses() == before.find(*before.local)->conninfo.addresses();
 }
 
-Result<void> store_recovery(const config::Config& config, const config::Members& members, const State& state) {
+Result<void> store_recovery(const config::Config& config, const config::Membership& members, const State& state) {
     const auto document = state_document(failover::state_after_recovery(state, members.edition), boot_id());
     if (auto stored = store_state(config.state_dir, document); !stored) return stored;
     return store_membership(config, members);
 }
 
-Result<void> stand_down(const config::Config& config, const config::Members& members) {
+Result<void> stand_down(const config::Config& config, const config::Membership& members) {
     // A standby is stopped too: it would serve stale reads, and vote for the other dropped hosts.
     if (config.server.managed)
         if (auto stopped = stop_dropped_server(config); !stopped) return stopped;

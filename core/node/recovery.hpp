@@ -9,10 +9,10 @@ namespace pgcm::node {
 bool is_still_member(const config::Config& before, const config::Config& recovered);
 
 // For a survivor: stores the membership, and the agent's state as it is after the recovery.
-Result<void> store_recovery(const config::Config& config, const config::Members& members, const State& state);
+Result<void> store_recovery(const config::Config& config, const config::Membership& members, const State& state);
 
 // For a host that the recovery dropped: stops its server, then stores the membership, so that no agent starts again.
 // The membership must lack the local node.
-Result<void> stand_down(const config::Config& config, const config::Members& members);
+Result<void> stand_down(const config::Config& config, const config::Membership& members);
 
 }  // namespace pgcm::node

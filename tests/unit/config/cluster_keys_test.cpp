@@ -18,13 +18,13 @@ std::string file_of(int nodes, const std::string& durability = "") {
     return text;
 }
 
-Members membership(int nodes, const std::map<std::string, std::string>& keys = {}) {
+Membership membership(int nodes, const std::map<std::string, std::string>& keys = {}) {
     auto members = members_of(parse(file_of(nodes), "f").value(), {1, 1}).value();
     for (const auto& [key, value] : keys) members = with_key(members, key, value).value();
     return members;
 }
 
-std::string sync_of(const std::string& file, const std::optional<Members>& members = {}) {
+std::string sync_of(const std::string& file, const std::optional<Membership>& members = {}) {
     const auto config = parse(file, "f", {}, false, members);
     if (!config) return config.error().what;
     const auto& policy = config->policy;
@@ -32,7 +32,7 @@ std::string sync_of(const std::string& file, const std::optional<Members>& membe
                        policy.nodes.front().synchronous ? "" : " async");
 }
 
-std::string overrides_of(const std::string& file, const Members& members) {
+std::string overrides_of(const std::string& file, const Membership& members) {
     const auto config = parse(file, "f", {}, false, members).value();
     std::string text;
     for (const auto& one : config.sources.overridden) text += one.key + ": " + one.what + "\n";

@@ -5,7 +5,6 @@
 
 #include "config/cluster_keys.hpp"
 #include "config/subcommands.hpp"
-#include "config/transition.hpp"
 #include "sample.hpp"
 
 namespace pgcm::config {
@@ -19,14 +18,14 @@ std::string endpoint_of(std::string_view url) {
     return fmt::format("{} {} {}", endpoint->uses_tls ? "tls" : "plain", endpoint->host, endpoint->port);
 }
 
-std::string voters_of(const std::string& file, const std::optional<Members>& members = {}) {
+std::string voters_of(const std::string& file, const std::optional<Membership>& members = {}) {
     const auto config = parse(file, "f", {}, false, members).value();
     std::string text{name_of(config.policy.quorum)};
     for (const auto& voter : config.policy.voter_names()) text += " " + voter.str();
     return text;
 }
 
-Members members_in(const std::string& file) {
+Membership members_in(const std::string& file) {
     return members_of(parse(file, "f").value(), {1, 1}).value();
 }
 
@@ -109,11 +108,15 @@ TEST(Etcd, a_joining_host_gets_the_endpoints_of_the_membership) {
 }
 
 TEST(Etcd, a_proposal_gives_no_vote_and_holds_only_urls) {
-    const auto proposal = with_proposed_etcd(members_in(two_nodes), {"http://e1"});
+    const auto proposing = [](Membership members, std::vector<std::string> urls) {
+        members.proposed_etcd = std::move(urls);
+        return read_setting(setting_text(members)).value();
+    };
+    const auto proposal = proposing(members_in(two_nodes), {"http://e1"});
     EXPECT_EQ(voters_of(two_nodes, proposal), "any p1 p2");
-    EXPECT_EQ(proposed_etcd(proposal), std::vector<std::string>{"http://e1"});
-    EXPECT_TRUE(proposed_etcd(with_proposed_etcd(proposal, {})).empty());
-    EXPECT_TRUE(proposed_etcd(with_proposed_etcd(proposal, {"e1"})).empty());
+    EXPECT_EQ(proposal.proposed_etcd, std::vector<std::string>{"http://e1"});
+    EXPECT_TRUE(proposing(proposal, {}).proposed_etcd.empty());
+    EXPECT_TRUE(proposing(proposal, {"e1"}).proposed_etcd.empty());
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ TEST(Members, with_a_password_are_no_list) {
 }
 
 TEST(Members, errors_in_a_list_name_its_file) {
-    const Members wrong{{1, 1}, "[[node]]\nname = \"p1\"\nconninfo = 5\n"};
+    const Membership wrong{{1, 1}, "[[node]]\nname = \"p1\"\nconninfo = 5\n"};
     const auto config = parse(two_nodes, "f", {}, false, wrong);
     ASSERT_FALSE(config);
     EXPECT_NE(config.error().what.find("members.json:3"), std::string::npos) << config.error().what;

@@ -3,7 +3,6 @@
 
 #include "config/cluster_keys.hpp"
 #include "config/subcommands.hpp"
-#include "config/transition.hpp"
 #include "sample.hpp"
 
 namespace pgcm::config {
@@ -21,11 +20,11 @@ Pooler stored_pooler(std::string_view name, std::string_view conninfo) {
     return {named(name), Conninfo::parse(conninfo).value(), true};
 }
 
-Members three_members() {
+Membership three_members() {
     return members_of(parse(three_nodes, "f").value(), {1, 1}).value();
 }
 
-Result<Config> under(const Members& members, const std::string& file = two_nodes) {
+Result<Config> under(const Membership& members, const std::string& file = two_nodes) {
     return parse(file, "f", {}, false, members);
 }
 
@@ -35,9 +34,36 @@ testing::AssertionResult is_refused(const std::string& toml, const std::string& 
     return testing::AssertionFailure() << error;
 }
 
+Membership with_poolers(Membership members, std::vector<Pooler> poolers) {
+    members.poolers = std::move(poolers);
+    return members;
+}
+
+TEST(Membership, reads_and_writes_the_released_comment_lines) {
+    const std::string rules = R"({"adaptive":false,"count":1,"mode":"quorum","never_degrades":false,"strict":true})";
+    const auto text = three_members().toml + R"(# etcd votes: 2
+# poolers: [{"conninfo":"host=a","name":"app"}]
+# transition: {"asynchronous":["p3"],"on_primary":)" +
+                      rules + R"(,"on_standbys":)" + rules + R"(,"primary":"p1","standby_ttl_ms":7}
+# proposed witness: {"conninfo":"host=w","name":"w"}
+# proposed etcd: ["http://e1"]
+)";
+    const auto members = Membership::from_text({1, 1}, text);
+    EXPECT_EQ(members.toml, three_members().toml);
+    EXPECT_EQ(members.etcd_votes, 2);
+    EXPECT_EQ(members.transition.value().standby_ttl, 7ms);
+    EXPECT_EQ(members.text(), text);
+}
+
+TEST(Membership, keeps_the_comment_lines_of_a_later_release) {
+    const auto text = three_members().toml + "# sites: []\n";
+    EXPECT_EQ(Membership::from_text({1, 1}, text).text(), text);
+}
+
 TEST(Transition, cannot_make_three_nodes_adaptive) {
     const SyncRules adaptive{.strict = true, .adaptive = true};
-    const auto members = with_transition(three_members(), {named("nobody"), adaptive, adaptive});
+    auto members = three_members();
+    members.transition = Transition{named("nobody"), adaptive, adaptive};
     const auto policy = under(members).value().policy;
     EXPECT_TRUE(policy.sync_strict);
     EXPECT_FALSE(policy.sync_adaptive);
@@ -51,7 +77,7 @@ TEST(Poolers, of_the_file_are_no_members) {
     EXPECT_FALSE(config.poolers[0].of_cluster);
     EXPECT_EQ(config.policy.voters(), 2U);
     EXPECT_EQ(show(config).find("secret"), std::string::npos);
-    EXPECT_EQ(members_of(config, {1, 1}).value().toml, members_of(parse(two_nodes, "f").value(), {1, 1})->toml);
+    EXPECT_EQ(members_of(config, {1, 1}).value().text(), members_of(parse(two_nodes, "f").value(), {1, 1})->text());
 }
 
 TEST(Poolers, need_a_unique_name_and_an_address) {
@@ -79,7 +105,8 @@ TEST(Poolers, of_the_cluster_are_added_to_those_of_the_file) {
     EXPECT_EQ(config.sources.given.at("pooler[0].name"), Source::file);
     EXPECT_EQ(config.sources.given.at("pooler[1].name"), Source::cluster);
     for (const auto& overridden : config.sources.overridden) EXPECT_FALSE(overridden.key.starts_with("pooler"));
-    EXPECT_EQ(members_of(config, {1, 1}).value().toml, members.toml) << "the next version keeps only the stored one";
+    EXPECT_EQ(members_of(config, {1, 1}).value().text(), members.text())
+        << "the next version keeps only the stored one";
 
     const auto twice = under(members, two_nodes + pooler_section("shared", "host=o"));
     ASSERT_FALSE(twice);
@@ -98,14 +125,14 @@ TEST(Poolers, are_stored_in_one_comment_that_earlier_releases_skip) {
     const std::vector poolers{stored_pooler("k\xC3\xB6ln \"1\"", "host=a application_name='x\n[[node]]\n# poolers: '")};
     const auto before = three_members();
     const auto members = with_poolers(before, poolers);
-    ASSERT_TRUE(members.toml.starts_with(before.toml + "# poolers: "));
-    EXPECT_EQ(members.toml.find('\n', before.toml.size()), members.toml.size() - 1);
+    ASSERT_TRUE(members.text().starts_with(before.text() + "# poolers: "));
+    EXPECT_EQ(members.text().find('\n', before.text().size()), members.text().size() - 1);
     EXPECT_EQ(under(read_setting(setting_text(members)).value()).value().poolers, poolers);
     EXPECT_FALSE(members.has(poolers[0].name));
 
-    EXPECT_EQ(with_poolers(members, poolers).toml, members.toml);
-    EXPECT_EQ(with_poolers(members, {}).toml, before.toml);
-    EXPECT_EQ(without_defaults(members).toml, without_defaults(before).toml);
+    EXPECT_EQ(with_poolers(members, poolers).text(), members.text());
+    EXPECT_EQ(with_poolers(members, {}).text(), before.text());
+    EXPECT_EQ(with_members("", members), with_members("", before));
 }
 
 TEST(Poolers, outlast_other_changes_of_the_membership) {
@@ -113,21 +140,22 @@ TEST(Poolers, outlast_other_changes_of_the_membership) {
     auto members = with_poolers(three_members(), poolers);
     members = with_key(members, "timing.drain_timeout", "5s").value();
     members = altered(members, named("p3"), {"maintenance=new disk"}).value();
-    members = with_proposed_witness(members, Witness{named("w"), Conninfo::parse("host=w").value()});
+    members.proposed_witness = Witness{named("w"), Conninfo::parse("host=w").value()};
+    members = read_setting(setting_text(members)).value();
 
     const auto config = under(members);
     ASSERT_TRUE(config) << config.error().what;
     EXPECT_EQ(config->poolers, poolers);
     EXPECT_EQ(config->drain_timeout, 5s);
     EXPECT_EQ(config->nodes[2].maintenance, "new disk");
-    EXPECT_EQ(proposed_witness(members)->name, named("w"));
+    EXPECT_EQ(members.proposed_witness->name, named("w"));
 }
 
 TEST(Poolers, a_damaged_annotation_does_not_cost_the_membership) {
     for (const std::string text : {"", "[", "7", "[7]", R"([{"name":"a"}])", R"([{"name":"","conninfo":"host=a"}])",
                                    R"([{"name":"a","conninfo":5}])", R"([{"name":"a","conninfo":"host='"}])"}) {
         auto members = three_members();
-        members.toml += "# poolers: " + text + "\n";
+        members = Membership::from_text(members.edition, members.text().append("# poolers: ").append(text) + "\n");
         const auto config = under(members);
         ASSERT_TRUE(config) << text;
         EXPECT_TRUE(config->poolers.empty()) << text;
@@ -168,7 +196,7 @@ TEST(Maintenance, has_any_text_as_its_reason_and_leaves_no_trace) {
         EXPECT_EQ(paused.nodes.size(), 3U);
 
         const auto resumed = under(altered(stored, named("p2"), {"maintenance="}).value()).value();
-        EXPECT_EQ(members_of(resumed, {1, 1}).value().toml, three_members().toml);
+        EXPECT_EQ(members_of(resumed, {1, 1}).value().text(), three_members().text());
     }
 }
 
@@ -180,7 +208,7 @@ TEST(Maintenance, is_unknown_to_the_membership_of_an_earlier_release) {
     EXPECT_EQ(config.nodes, parse(two_nodes, "f")->nodes);
     EXPECT_TRUE(config.poolers.empty());
 
-    const auto written = members_of(config, {3, 3}).value().toml;
+    const auto written = members_of(config, {3, 3}).value().text();
     for (const auto* word : {"maintenance", "pooler", "drain_timeout"})
         EXPECT_EQ(written.find(word), std::string::npos) << "an earlier release would reject " << word;
 }

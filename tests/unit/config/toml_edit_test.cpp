@@ -5,7 +5,7 @@
 namespace pgcm::config {
 namespace {
 
-const Members one_member{{}, "[[node]]\nname = \"new\"\n"};
+const Membership one_member{{}, "[[node]]\nname = \"new\"\n"};
 
 TEST(TomlEdit, replaces_nodes_in_every_spelling) {
     const std::string rest = "[serve]  # kept\ntoken = '''\n[[node]]\n'''\n";
