@@ -30,13 +30,13 @@ function(pgcm_embed_page)
     target_sources(pgcm_http PRIVATE ${made})
 endfunction()
 
-# The text of a script becomes a variable of core/bootstrap/sql.hpp.
+# The text of a script becomes a variable of core/node/sql.hpp.
 function(pgcm_embed_sql variable script)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
     file(READ ${PROJECT_SOURCE_DIR}/${script} text)
     file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/${variable}.cpp @ONLY CONTENT
-        "#include \"bootstrap/sql.hpp\"\nconst std::string_view pgcm::bootstrap::@variable@ = R\"~(@text@)~\";\n")
-    target_sources(pgcm_bootstrap PRIVATE ${CMAKE_BINARY_DIR}/${variable}.cpp)
+        "#include \"node/sql.hpp\"\nconst std::string_view pgcm::node::@variable@ = R\"~(@text@)~\";\n")
+    target_sources(pgcm_node PRIVATE ${CMAKE_BINARY_DIR}/${variable}.cpp)
 endfunction()
 
 # The library pgcm_commit defines built_commit() of core/model/version.hpp. Each build looks at the commit again.
@@ -83,9 +83,9 @@ function(pgcm_room name)
         target_link_libraries(pgcm_config PRIVATE ${YAML_LIBRARY})
         target_compile_definitions(pgcm_config PRIVATE PGCM_YAML_CPP_VERSION="${YAML_VERSION}")
     endif()
-    if(name STREQUAL "bootstrap")
+    if(name STREQUAL "node")
         pgcm_embed_sql(roles_sql examples/least-privilege.sql)
-        pgcm_embed_sql(schema_sql core/bootstrap/schema.sql)
+        pgcm_embed_sql(schema_sql core/node/schema.sql)
     endif()
     if(name STREQUAL "os")
         target_include_directories(pgcm_os PUBLIC ${PROJECT_SOURCE_DIR}/core/os/${system})

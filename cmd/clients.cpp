@@ -111,18 +111,18 @@ Result<void> check_layout(const node::PoolerLayout& layout) {
 // What becomes of each entry of pgbouncer.ini.
 std::vector<Step> entry_steps(const node::PoolerLayout& layout, const std::string& directory, StepState state) {
     if (!layout.site)
-        return {operation::step_of("entries", "keep the entries of pgbouncer.ini", StepState::skipped,
-                                   directory + " has none, so these files fit only that of `pgcm config pgbouncer`")};
+        return {server::step_of("entries", "keep the entries of pgbouncer.ini", StepState::skipped,
+                                directory + " has none, so these files fit only that of `pgcm config pgbouncer`")};
 
     std::vector<Step> steps;
     for (const auto& entry : layout.site->following)
-        steps.push_back(operation::step_of("follow", "let the entry " + entry.name + " follow the primary", state, ""));
+        steps.push_back(server::step_of("follow", "let the entry " + entry.name + " follow the primary", state, ""));
     for (const auto& [name, address, ignored] : layout.site->staying)
         steps.push_back(
-            operation::step_of("keep",
-                               fmt::format("leave the entry {} at {}:{}", name,
-                                           address.host.empty() ? "the local socket" : address.host, address.port),
-                               state, ""));
+            server::step_of("keep",
+                            fmt::format("leave the entry {} at {}:{}", name,
+                                        address.host.empty() ? "the local socket" : address.host, address.port),
+                            state, ""));
     return steps;
 }
 
@@ -150,7 +150,7 @@ Result<int> write_pgbouncer_files(PgbouncerArguments arguments, const config::Co
         if (done && !report.dry_run && is_secret) done = remove_file(path);
         if (done && !report.dry_run) done = write_file(path, text, std::nullopt, is_secret ? 0600 : 0644);
         if (!done) return fail(done.error());
-        add_step(operation::step_of("write", "write " + path, state, ""));
+        add_step(server::step_of("write", "write " + path, state, ""));
     }
     return tell_steps(report, options);
 }

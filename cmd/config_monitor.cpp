@@ -1,9 +1,9 @@
 // config monitor: the configuration of a monitoring host, and its entry in pg_hba.conf.
 #include "commands/hba.hpp"
 #include "commands/monitoring_host.hpp"
-#include "operation/steps.hpp"
 #include "options.hpp"
 #include "os/files.hpp"
+#include "server/steps.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -49,7 +49,7 @@ Result<int> configure_monitor(const MonitorArguments& arguments, const Options& 
     if (!report->dry_run)
         if (const auto written = write_file(file, *text); !written) return fail(written.error());
     report->steps.push_back(
-        operation::step_of("write", "write " + file, report->dry_run ? StepState::planned : StepState::done, ""));
+        server::step_of("write", "write " + file, report->dry_run ? StepState::planned : StepState::done, ""));
     if (const auto tell_step = progress(options)) tell_step(report->steps.back());
     return tell_steps(*report, options);
 }

@@ -41,8 +41,8 @@ Result<int> show_operation(bool waits, const Options& options) {
     const auto& operation = **stored;
     if (!waits) return print_operation(operation, false, options);
     const auto patience = operation.has_coordinator() ? no_deadline : 0ms;
-    const auto ended =
-        commands::follow_operation(cluster, operation.id, {progress(options), patience}).and_then(commands::outcome_of);
+    const auto ended = operation::follow_operation(cluster, operation.id, {progress(options), patience})
+                           .and_then(operation::outcome_of);
     return tell_operation(ended, false, options);
 }
 
@@ -59,7 +59,7 @@ Result<void> agree_to_plan(const std::string& plan, const ChangeOptions& flags, 
     if (options.for_people())
         std::cerr << plan << "\n";
     else
-        progress(options)(operation::step_of("plan", "state the consequences", StepState::done, plan));
+        progress(options)(server::step_of("plan", "state the consequences", StepState::done, plan));
     return {};
 }
 
@@ -75,7 +75,7 @@ Result<int> run_planned(operation::BlockingCluster& cluster, const Result<Planne
     if (const auto agreed = flags.asks ? flags.confirm(options, plan) : Result<void>{}; !agreed)
         return fail(agreed.error());
 
-    const auto operation = commands::run_operation(cluster, *planned, {progress(options)});
+    const auto operation = operation::run_operation(cluster, *planned, {progress(options)});
     if (operation && operation->is_active()) return print_operation(*operation, false, options);
     return tell_operation(operation, false, options);
 }
@@ -85,7 +85,7 @@ Result<int> cancel_planned(const ChangeOptions& flags, const Options& options,
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
     operation::BlockingCluster cluster{*config};
-    const auto cancelled = commands::cancel_operation(cluster, flags.dry_run, only_kind);
+    const auto cancelled = operation::cancel_operation(cluster, flags.dry_run, only_kind);
     if (!cancelled) return fail(cancelled.error());
     return print_operation(*cancelled, flags.dry_run, options);
 }

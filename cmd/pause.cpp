@@ -42,9 +42,9 @@ Result<int> pause_node(const config::Config& config, const PauseArguments& argum
 void add_remaining_maintenance(OperationReport& report, const config::Config& config, const Options& options) {
     for (const auto& node : config.nodes) {
         if (node.maintenance.empty()) continue;
-        report.steps.push_back(operation::step_of("maintenance", "end the maintenance of " + node.name.str(),
-                                                  StepState::skipped,
-                                                  "run: pgcm resume " + shell_quoted(node.name.str())));
+        report.steps.push_back(server::step_of("maintenance", "end the maintenance of " + node.name.str(),
+                                               StepState::skipped,
+                                               "run: pgcm resume " + shell_quoted(node.name.str())));
         if (const auto show = progress(options)) show(report.steps.back());
     }
 }

@@ -1,6 +1,6 @@
 #pragma once
 // What the commands with a planned operation share.
-#include "commands/planned/follow.hpp"
+#include "operation/follow.hpp"
 #include "options.hpp"
 
 namespace pgcm::cmd {

@@ -5,18 +5,16 @@
 #include "backup/major_upgrade.hpp"
 #include "backup/orders.hpp"
 #include "backup/restore_host.hpp"
-#include "bootstrap/privileges.hpp"
-#include "bootstrap/sql.hpp"
 #include "commands/planned/worker.hpp"
 #include "config/load.hpp"
 #include "exit.hpp"
 #include "input.hpp"
 #include "node/child_call.hpp"
 #include "node/pooler/pause.hpp"
+#include "node/privileges.hpp"
+#include "node/sql.hpp"
 #include "operation/blocking_cluster.hpp"
 #include "options.hpp"
-#include "upgrade/layout.hpp"
-#include "upgrade/survey.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -46,8 +44,8 @@ Result<void> work_on_upgrade_or_restore(const config::Config& config) {
 }
 
 Result<void> update_local_privileges(const config::Config& config) {
-    (void)bootstrap::clear_postgres_environment();
-    return upgrade::present_copy(config).and_then(upgrade::running_server).and_then(bootstrap::update_privileges);
+    (void)node::clear_postgres_environment();
+    return node::running_server(config.server.data_dir, config.server.bin_dir).and_then(node::update_privileges);
 }
 
 boost::asio::awaitable<bool> pause_anyway(node::PoolerPause& pause) {

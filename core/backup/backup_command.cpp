@@ -4,9 +4,9 @@
 #include "backup/commands.hpp"
 #include "backup/inspection.hpp"
 #include "backup/orders.hpp"
-#include "commands/planned/follow.hpp"
 #include "commands/planned/plans.hpp"
 #include "node/cipher.hpp"
+#include "operation/follow.hpp"
 #include "operation/store.hpp"
 #include "os/effective_user.hpp"
 #include "output/units.hpp"
@@ -41,7 +41,7 @@ class BackupCommand {
 
   private:
     Result<void> step(std::string name, std::string what, const std::function<Result<void>()>& work) {
-        return operation::run_blocking_step(report_, options_.progress, std::move(name), std::move(what), work);
+        return server::run_blocking_step(report_, options_.progress, std::move(name), std::move(what), work);
     }
 
     Result<void> order(const NodeName& node, Order kind, const nlohmann::json& arguments) {
@@ -131,7 +131,7 @@ class BackupCommand {
         cluster_.sleep(500ms);
         return commands::plan_rolling_restart(cluster_, true)
             .and_then([this](const auto& operation) {
-                return commands::run_operation(cluster_, operation, {options_.progress});
+                return operation::run_operation(cluster_, operation, {options_.progress});
             })
             .map([this](const operation::PlannedOperation& done) {
                 std::ranges::copy(done.report().steps, std::back_inserter(report_.steps));

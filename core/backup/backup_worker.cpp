@@ -300,7 +300,7 @@ class BackupWorker {
     node::BackupStatus status_;
     milliseconds period_ = worker_period;
     Settings settings_;
-    bootstrap::HostServer server_;
+    node::HostServer server_;
     ServerState state_;
     Repositories repositories_;
     std::map<int, ScheduleFacts> facts_;  // of each

@@ -2,16 +2,16 @@
 
 #include <fmt/format.h>
 
-#include "bootstrap/privileges.hpp"
-#include "bootstrap/sql.hpp"
 #include "node/local_node.hpp"
+#include "node/privileges.hpp"
 #include "node/rotation.hpp"
+#include "node/sql.hpp"
 #include "postgres/role_settings.hpp"
 
 namespace pgcm::backup {
 namespace {
 
-using bootstrap::literal;
+using node::literal;
 
 constexpr std::array carried_tables{"client_addresses", "hba", "deferred_settings", "invitation", "backup"};
 
@@ -31,11 +31,10 @@ constexpr std::array role_settings{postgres::mark_setting,    postgres::pause_se
                                    postgres::rebuild_setting, postgres::operation_setting, postgres::members_setting};
 
 // The backup may be older than `pgcm init` or than this release's privileges, or be from the middle of a rotation.
-Result<void> create_roles_and_schema(const bootstrap::HostServer& server) {
+Result<void> create_roles_and_schema(const node::HostServer& server) {
     auto sql = node::end_rotation_sql();
     for (const auto setting : role_settings) sql += fmt::format("ALTER ROLE pgcm RESET {};", setting);
-    return bootstrap::update_privileges(server).and_then([&] { return query_row(server, sql); }).map([](const auto&) {
-    });
+    return node::update_privileges(server).and_then([&] { return query_row(server, sql); }).map([](const auto&) {});
 }
 
 // Reserves WAL from the beginning of the timeline. A copy that was a primary before has slots already.
@@ -53,7 +52,7 @@ std::string create_slots_sql(const config::Config& config) {
 
 }  // namespace
 
-Result<std::string> capture_catalog(const bootstrap::HostServer& present) {
+Result<std::string> capture_catalog(const node::HostServer& present) {
     std::vector<std::string> queries{std::string{capture_passwords_sql}};
     for (const auto* table : carried_tables) queries.push_back(fmt::format(capture_table_sql, table));
 
@@ -66,7 +65,7 @@ Result<std::string> capture_catalog(const bootstrap::HostServer& present) {
     return statements;
 }
 
-Result<Timeline> carry_over_catalog(const bootstrap::HostServer& restored, const std::string& captured,
+Result<Timeline> carry_over_catalog(const node::HostServer& restored, const std::string& captured,
                                     const config::Config& config, const config::Membership& members,
                                     const operation::PlannedOperation& operation) {
     const auto state = create_roles_and_schema(restored).and_then([&] { return read_server_state(restored); });
@@ -89,7 +88,7 @@ Result<Timeline> carry_over_catalog(const bootstrap::HostServer& restored, const
     return state->timeline;
 }
 
-Result<Timeline> forget_former_cluster(const bootstrap::HostServer& restored) {
+Result<Timeline> forget_former_cluster(const node::HostServer& restored) {
     constexpr std::string_view sql =
         "DELETE FROM pgcm.client_addresses; DELETE FROM pgcm.deferred_settings; DELETE FROM pgcm.invitation;"
         " DELETE FROM pgcm.backup; ALTER ROLE pgcm PASSWORD NULL; ALTER ROLE replicator PASSWORD NULL;"

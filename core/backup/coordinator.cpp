@@ -165,7 +165,7 @@ class RestoreCoordinator {
         record_.members = config::setting_text(*members);
 
         std::string detail;
-        const auto carry_over = [&](const bootstrap::HostServer& restored, const std::string& reached) -> Result<void> {
+        const auto carry_over = [&](const node::HostServer& restored, const std::string& reached) -> Result<void> {
             detail = reached;
             const auto captured = (record_.plan ? capture() : restore_unlogged_files(restored)).and_then([this] {
                 return read_file(captured_path());

@@ -5,7 +5,7 @@
 
 #include "backup/commands.hpp"
 #include "backup/side_copy.hpp"
-#include "bootstrap/programs.hpp"
+#include "bootstrap/host_server.hpp"
 #include "model/json_reader.hpp"
 #include "node/journal_writer.hpp"
 #include "node/local_node.hpp"
@@ -16,7 +16,7 @@
 #include "os/user.hpp"
 #include "output/document.hpp"
 #include "output/units.hpp"
-#include "upgrade/programs.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::backup {
 namespace {
@@ -26,11 +26,10 @@ std::string drill_path(const std::string& state_dir) {
 }
 
 // It checks tables and B-tree indexes, and prints what is damaged on standard output.
-Result<void> run_amcheck(const bootstrap::HostServer& server) {
-    const upgrade::Copy copy{0, {server.data_dir, server.bin_dir, ""}};
-    auto amcheck = upgrade::server_program(
-        copy, "pg_amcheck",
-        {"--all", "--install-missing", "--heapallindexed", "--jobs=" + upgrade::job_count(),
+Result<void> run_amcheck(const node::HostServer& server) {
+    auto amcheck = server::installed_program(
+        server.bin_dir, "pg_amcheck",
+        {"--all", "--install-missing", "--heapallindexed", "--jobs=" + server::job_count(),
          "--host=" + server.socket_dir, "--port=" + server.port, "--username=" + server.owner, "--no-password"});
     amcheck.environment.emplace_back("PGOPTIONS", "-c statement_timeout=0 -c default_transaction_read_only=off");
     amcheck.timeout = no_deadline;  // the server ends if it does no work
@@ -87,14 +86,14 @@ class DrillSteps {
 
   private:
     Result<void> step(std::string name, std::string what, const std::function<Result<void>()>& work) {
-        return operation::run_blocking_step(report_, options_.progress, std::move(name), std::move(what), work);
+        return server::run_blocking_step(report_, options_.progress, std::move(name), std::move(what), work);
     }
 
     Result<void> recover(Repository& repository, const RestorePlan& plan) {
-        operation::StepRunner recovery{report_, options_.progress, "recover", "replay the WAL"};
+        server::StepRunner recovery{report_, options_.progress, "recover", "replay the WAL"};
         if (!recovery.begin()) return check({});
         bool has_recovered = false;
-        const auto work = [&](const bootstrap::HostServer& server, const std::string& reached) {
+        const auto work = [&](const node::HostServer& server, const std::string& reached) {
             has_recovered = true;
             return recovery.end({}, reached).and_then([&] { return check(server); });
         };
@@ -102,21 +101,20 @@ class DrillSteps {
         return has_recovered ? done : recovery.end(done);
     }
 
-    Result<void> check(const bootstrap::HostServer& server) {
+    Result<void> check(const node::HostServer& server) {
         if (kind_ != DrillKind::check) return {};
         constexpr const char* what = "check all tables and indexes with amcheck";
         if (!refusal(server::tool(copy_.files().bin_dir, "pg_amcheck"), to_run))
             return step("amcheck", what, [&] { return run_amcheck(server); });
 
-        report_.steps.push_back(
-            operation::step_of("amcheck", what, StepState::skipped, "pg_amcheck comes with PostgreSQL 14"));
-        if (options_.progress) options_.progress(report_.steps.back());
+        server::StepRunner{report_, options_.progress, "amcheck", what}.end_as(StepState::skipped,
+                                                                               "pg_amcheck comes with PostgreSQL 14");
         return {};
     }
 
     Result<void> start() {
         if (kind_ != DrillKind::keep) return {};
-        operation::StepRunner start{report_, options_.progress, "start", "start the copy, which runs until --remove"};
+        server::StepRunner start{report_, options_.progress, "start", "start the copy, which runs until --remove"};
         if (!start.begin()) return {};
         const auto server = copy_.start();
         if (!server) return start.end(fail(server.error()));
@@ -200,7 +198,7 @@ class SpareDrill {
     }
 
     Result<void> enter() const {
-        const bootstrap::HostServer server;
+        const node::HostServer server;
         const auto facts = facts_of(directory_, Links::themselves);
         if (!facts && kind_ == DrillKind::remove)
             return fail(ErrorCode::refused, "there is no drill in " + parent_of(directory_));
@@ -215,7 +213,7 @@ class SpareDrill {
 
     Result<OperationReport> remove() const {
         const auto version = server::major_version(side_copy("").path());
-        const auto installation = bootstrap::find_installation(version ? std::to_string(*version) : "");
+        const auto installation = server::find_installation(version ? std::to_string(*version) : "");
         if (!installation) return fail(installation.error());
         const auto copy = side_copy(installation->bin_dir);
         DrillSteps steps{copy, kind_, options_};
@@ -227,7 +225,7 @@ class SpareDrill {
         if (!repository) return fail(repository.error());
         const auto draft = plan_without_server(**repository, target);
         if (!draft) return fail(draft.error());
-        const auto installation = bootstrap::find_installation(std::to_string(draft->backup.version));
+        const auto installation = server::find_installation(std::to_string(draft->backup.version));
         if (!installation) return fail(installation.error());
 
         const auto copy = side_copy(installation->bin_dir);

@@ -8,8 +8,8 @@
 #include <sstream>
 
 #include "backup/backup_worker.hpp"
-#include "bootstrap/programs.hpp"
 #include "model/json_reader.hpp"
+#include "server/programs.hpp"
 #include "upgrade/node_check.hpp"
 #include "upgrade/programs.hpp"
 #include "upgrade/workers.hpp"
@@ -56,17 +56,18 @@ Systems upgraded_systems(const config::Config& config) {
 // pgBackRest has no command that lists the versions which it supports.
 Result<void> try_pgbackrest(const std::string& bin_dir, const std::string& work_dir) {
     const upgrade::Copy copy{0, {work_dir + "/data", bin_dir, ""}};
-    auto done = upgrade::prepare_work_dir(work_dir)
-                    .and_then([&] {
-                        return run_to_success(upgrade::server_program(
-                            copy, "initdb", {"--no-sync", "--no-locale", "--auth=reject", copy.paths.data_dir}));
-                    })
-                    .and_then([&] {
-                        return run_to_success(bootstrap::program(
-                            {"pgbackrest", "--no-config", "--stanza=trial", "--no-online", "--log-level-file=off",
+    auto done =
+        upgrade::prepare_work_dir(work_dir)
+            .and_then([&] {
+                return run_to_success(server::installed_program(
+                    copy.paths.bin_dir, "initdb", {"--no-sync", "--no-locale", "--auth=reject", copy.paths.data_dir}));
+            })
+            .and_then([&] {
+                return run_to_success(
+                    program({"pgbackrest", "--no-config", "--stanza=trial", "--no-online", "--log-level-file=off",
                              "--log-level-stderr=error", "--lock-path=" + work_dir, "--repo1-type=posix",
                              "--repo1-path=" + work_dir, "--pg1-path=" + copy.paths.data_dir, "stanza-create"}));
-                    });
+            });
     (void)remove_tree(work_dir);
     return done;
 }

@@ -12,7 +12,6 @@
 #include "backup/major_upgrade.hpp"
 #include "backup/side_copy.hpp"
 #include "backup/takeover.hpp"
-#include "bootstrap/programs.hpp"
 #include "model/json_reader.hpp"
 #include "node/child_call.hpp"
 #include "node/cipher.hpp"
@@ -20,6 +19,7 @@
 #include "os/clock.hpp"
 #include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/recovery_settings.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::backup {
 namespace {
@@ -41,7 +41,7 @@ Result<std::string> with_repository(const Settings& settings, Use use) {
 }
 
 // The backup has the settings of the host on which it was taken.
-Result<void> reset_host_settings(const std::string& data_dir, const bootstrap::HostServer& server) {
+Result<void> reset_host_settings(const std::string& data_dir, const node::HostServer& server) {
     std::vector<std::string> names{server::recovery_targets.begin(), server::recovery_targets.end()};
     names.insert(names.end(), {"primary_conninfo", "primary_slot_name", "recovery_target_timeline",
                                "recovery_min_apply_delay", "restore_command", "listen_addresses", "port",
@@ -89,7 +89,7 @@ struct NewData {
 
 // Returns how far it has replayed.
 Result<std::string> restore_and_promote(Repository& repository, const NewData& data, const SideCopy& copy,
-                                        const bootstrap::HostServer& server) {
+                                        const node::HostServer& server) {
     const auto before = repository.wal_files(data.draft.backup);
     if (!before) return fail(before.error());
     // Another one, if the target is before a major upgrade.
@@ -105,7 +105,7 @@ Result<std::string> restore_and_promote(Repository& repository, const NewData& d
 
     Timeline timeline;
     std::string detail;
-    const auto forget = [&](const bootstrap::HostServer& restored, const std::string& reached) {
+    const auto forget = [&](const node::HostServer& restored, const std::string& reached) {
         detail = reached;
         addresses->merge(former_addresses(restored));
         return forget_former_cluster(restored).map([&](Timeline begun) { timeline = begun; });
@@ -123,7 +123,7 @@ Result<std::string> restore_and_promote(Repository& repository, const NewData& d
     return note_departure(copy.path(), timeline, departure).map([&] { return detail; });
 }
 
-Result<std::string> replace_data(Repository& repository, const NewData& data, const bootstrap::HostServer& server,
+Result<std::string> replace_data(Repository& repository, const NewData& data, const node::HostServer& server,
                                  const std::string& work_dir) {
     const server::ServerFiles files{server.data_dir, server.bin_dir,
                                     server.is_debian_cluster() ? server.config_dir() + "/postgresql.conf" : "",
@@ -162,7 +162,7 @@ Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap:
     auto settings = repository.settings;
     // On a node, init has the clearer refusal. The servers are asked again after the recovery.
     const bool asks_servers = !repository.takes_over && !exists(request.config_file).value_or(false);
-    const auto found = as_owner(bootstrap::HostServer{}.owner, [&] {
+    const auto found = as_owner(node::HostServer{}.owner, [&] {
         return with_repository(settings, [&](Repository& opened, const std::string& work_dir) {
             return draft_and_notes(opened, settings, target, asks_servers, work_dir);
         });
@@ -170,7 +170,7 @@ Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap:
     if (!found) return fail(found.error());
     const auto document = read_json(*found);
     const auto plan = document.at("plan").get<RestorePlan>();
-    const auto installation = bootstrap::find_installation(std::to_string(plan.backup.version));
+    const auto installation = server::find_installation(std::to_string(plan.backup.version));
     if (!installation) return fail(installation.error());
 
     auto inspection = document.at("inspection").get<Inspection>();
@@ -183,14 +183,14 @@ Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap:
     auto& source = request.source.emplace();
     source.bin_dir = installation->bin_dir;
     source.what = describe(plan);
-    source.restore = [&](const bootstrap::HostServer& server) {
+    source.restore = [&](const node::HostServer& server) {
         return as_owner(server.owner, [&] {
             return with_repository(settings, [&](Repository& opened, const std::string& work_dir) {
                 return replace_data(opened, {plan, target, repository.takes_over}, server, work_dir);
             });
         });
     };
-    source.continue_archive = [&](const bootstrap::HostServer& server, const config::Config& config) {
+    source.continue_archive = [&](const node::HostServer& server, const config::Config& config) {
         return as_owner(server.owner, [&] {
             return link_to_stanza(config, settings, plan.backup)
                 .and_then([&] { return store_in_cluster(config, settings); })

@@ -4,15 +4,13 @@
 
 #include <nlohmann/json.hpp>
 
-#include "bootstrap/sql.hpp"
 #include "model/json_reader.hpp"
 #include "node/admin/key.hpp"
 #include "node/cipher.hpp"
 #include "node/rotation.hpp"
+#include "node/sql.hpp"
 #include "output/units.hpp"
 #include "server/restore_wrapper.hpp"
-#include "upgrade/layout.hpp"
-#include "upgrade/survey.hpp"
 
 namespace pgcm::backup {
 namespace {
@@ -56,9 +54,9 @@ Result<std::vector<std::string>> archiving_statements(const config::Config& conf
                                         "SET archive_mode = off"};
 
     return open_repository(settings, backup_dir_of(config)).map([&](const std::unique_ptr<Repository>& repository) {
-        std::vector<std::string> statements{
-            "SET archive_command = " + bootstrap::literal(repository->archive_command()),
-            "SET restore_command = " + bootstrap::literal(repository->restore_command()), "SET archive_mode = on"};
+        std::vector<std::string> statements{"SET archive_command = " + node::literal(repository->archive_command()),
+                                            "SET restore_command = " + node::literal(repository->restore_command()),
+                                            "SET archive_mode = on"};
         if (!has_timeout) statements.emplace_back("SET archive_timeout = '1min'");
         return statements;
     });
@@ -66,14 +64,14 @@ Result<std::vector<std::string>> archiving_statements(const config::Config& conf
 
 }  // namespace
 
-Result<bootstrap::HostServer> local_server(const config::Config& config) {
+Result<node::HostServer> local_server(const config::Config& config) {
     if (is_superuser())
         return fail(ErrorCode::refused, "backups need an agent that runs as the server's user, not as root");
-    return upgrade::present_copy(config).and_then(upgrade::running_server);
+    return node::running_server(config.server.data_dir, config.server.bin_dir);
 }
 
-Result<std::vector<std::string>> query_row(const bootstrap::HostServer& server, const std::string& sql) {
-    return bootstrap::query_as_superuser(server, sql, "pgcm").map([](const postgres::Table& table) {
+Result<std::vector<std::string>> query_row(const node::HostServer& server, const std::string& sql) {
+    return node::query_as_superuser(server, sql, "pgcm").map([](const postgres::Table& table) {
         std::vector<std::string> cells;
         if (!table.rows.empty())
             for (const auto& cell : table.rows.front()) cells.push_back(cell.value_or(""));
@@ -81,7 +79,7 @@ Result<std::vector<std::string>> query_row(const bootstrap::HostServer& server, 
     });
 }
 
-Result<ServerState> read_server_state(const bootstrap::HostServer& server) try {
+Result<ServerState> read_server_state(const node::HostServer& server) try {
     return query_row(server, std::string{server_state_sql}).map([](const std::vector<std::string>& row) {
         return ServerState{row.at(0) == "t",
                            std::stoull(row.at(1)),
@@ -107,13 +105,13 @@ Result<StoredSettings> store_in_cluster(const config::Config& config, const Sett
     const auto sql = fmt::format(
         "{} WITH old AS (DELETE FROM pgcm.backup RETURNING version)"
         " INSERT INTO pgcm.backup SELECT pgcm.version_after(max(version)), '{}' FROM old RETURNING version",
-        bootstrap::schema_sql, node::encrypt(node::backup_settings_purpose, *key, json_text(settings)));
+        node::schema_sql, node::encrypt(node::backup_settings_purpose, *key, json_text(settings)));
     return query_row(*server, sql).map([&](const auto& row) {
         return StoredSettings{std::stoll(row.at(0)), settings};
     });
 }
 
-Result<StoredSettings> read_from_cluster(const config::Config& config, const bootstrap::HostServer& server) try {
+Result<StoredSettings> read_from_cluster(const config::Config& config, const node::HostServer& server) try {
     const auto table = query_row(server, "SELECT to_regclass('pgcm.backup')");
     if (!table) return fail(table.error());
     if (table->at(0).empty()) return StoredSettings{};
@@ -141,7 +139,7 @@ Result<StoredSettings> read_applied(const std::string& state_dir) try {
 
 Result<void> apply(const config::Config& config, const StoredSettings& stored) {
     const auto server = local_server(config);
-    const auto present = server.and_then([](const bootstrap::HostServer& running) {
+    const auto present = server.and_then([](const node::HostServer& running) {
         return query_row(running, "SELECT current_setting('restore_command'), current_setting('archive_timeout')");
     });
     if (!present) return fail(present.error());
@@ -162,20 +160,19 @@ Result<void> apply(const config::Config& config, const StoredSettings& stored) {
     return done;
 }
 
-Result<void> update_restore_command(const bootstrap::HostServer& server, const Repository& repository) {
+Result<void> update_restore_command(const node::HostServer& server, const Repository& repository) {
     const auto command = repository.restore_command();
     const auto released = command.substr(0, command.rfind(" --pg1-path=")) +
                           R"sh( --pg1-path="$(pwd -P)" --no-archive-async archive-get %f "%p")sh";
     const auto present = query_row(server, "SHOW restore_command");
     if (!present) return fail(present.error());
     if (present->at(0) != released) return {};
-    return query_row(server, "ALTER SYSTEM SET restore_command = " + bootstrap::literal(command))
+    return query_row(server, "ALTER SYSTEM SET restore_command = " + node::literal(command))
         .and_then([&](const auto&) { return query_row(server, "SELECT pg_reload_conf()"); })
         .map([](const auto&) {});
 }
 
-Result<void> check_archiving_is_free(const config::Config& config, const bootstrap::HostServer& server,
-                                     bool may_replace) {
+Result<void> check_archiving_is_free(const config::Config& config, const node::HostServer& server, bool may_replace) {
     const auto row = query_row(server,
                                "SELECT current_setting('archive_mode'), current_setting('archive_command'),"
                                " current_setting('archive_library', true)");

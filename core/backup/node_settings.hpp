@@ -11,9 +11,9 @@ struct StoredSettings {
 };
 
 // The local server, logged in as a superuser.
-Result<bootstrap::HostServer> local_server(const config::Config& config);
+Result<node::HostServer> local_server(const config::Config& config);
 // The first row of the last statement, in the database pgcm; NULL is an empty text.
-Result<std::vector<std::string>> query_row(const bootstrap::HostServer& server, const std::string& sql);
+Result<std::vector<std::string>> query_row(const node::HostServer& server, const std::string& sql);
 
 struct ServerState {
     bool is_primary = false;
@@ -26,21 +26,20 @@ struct ServerState {
     std::string last_archived{};  // a file's name
     Lsn position{};               // of a primary
 };
-Result<ServerState> read_server_state(const bootstrap::HostServer& server);
+Result<ServerState> read_server_state(const node::HostServer& server);
 
 // On the primary. Returns what it has stored.
 Result<StoredSettings> store_in_cluster(const config::Config& config, const Settings& settings);
-Result<StoredSettings> read_from_cluster(const config::Config& config, const bootstrap::HostServer& server);
+Result<StoredSettings> read_from_cluster(const config::Config& config, const node::HostServer& server);
 
 // Those that this node has applied.
 Result<StoredSettings> read_applied(const std::string& state_dir);
 // Sets archive_command and the like. archive_mode then waits for a restart.
 Result<void> apply(const config::Config& config, const StoredSettings& stored);
 // Replaces the restore_command that 0.2.0 has set, which pg_rewind cannot use.
-Result<void> update_restore_command(const bootstrap::HostServer& server, const Repository& repository);
+Result<void> update_restore_command(const node::HostServer& server, const Repository& repository);
 // Error: refused, if the server archives by other means.
-Result<void> check_archiving_is_free(const config::Config& config, const bootstrap::HostServer& server,
-                                     bool may_replace);
+Result<void> check_archiving_is_free(const config::Config& config, const node::HostServer& server, bool may_replace);
 
 inline std::string backup_dir_of(const config::Config& config) {
     return config.state_dir + "/backup";

@@ -7,13 +7,13 @@
 
 #include "backup/pgbackrest_output.hpp"
 #include "backup/retention.hpp"
-#include "bootstrap/programs.hpp"
 #include "model/json_reader.hpp"
 #include "node/cipher.hpp"
 #include "os/clock.hpp"
 #include "os/file_transfer.hpp"
 #include "output/units.hpp"
 #include "postgres/libpq_variables.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::backup {
 namespace {
@@ -47,7 +47,7 @@ class PgBackRest final : public Repository {
     }
 
     // The next backups after stanza-upgrade expire those of the former system, so it needs proof of ancestry.
-    Result<void> create(const bootstrap::HostServer& primary, const Systems& own) override {
+    Result<void> create(const node::HostServer& primary, const Systems& own) override {
         for (const int number : settings_.repositories()) {
             const auto found = PgBackRest{settings_, number, work_dir_}.inventory();
             if (!found) return fail(found.error());
@@ -84,7 +84,7 @@ class PgBackRest final : public Repository {
     }
 
     // pgBackRest reports damaged pages only as a warning, and would then expire the backups that do not have them.
-    Result<void> back_up(const bootstrap::HostServer& primary, BackupOrder order, const Watch& watch) override {
+    Result<void> back_up(const node::HostServer& primary, BackupOrder order, const Watch& watch) override {
         std::vector<std::string> words{order.is_full ? "--type=full" : "--type=incr", "--no-expire-auto", "backup"};
         if (!order.writers.empty())
             words.push_back(fmt::format("--annotation={}={}", writers_annotation, fmt::join(order.writers, ",")));
@@ -219,15 +219,15 @@ class PgBackRest final : public Repository {
 
     // A warning on the console would become a part of the answer.
     Invocation pgbackrest(const std::vector<std::string>& words, const std::string& console_level = "off") const {
-        auto invocation = bootstrap::program({"pgbackrest", config_option(), "--stanza=" + settings_.stanza,
-                                              "--log-level-stderr=error", "--log-level-console=" + console_level});
+        auto invocation = program({"pgbackrest", config_option(), "--stanza=" + settings_.stanza,
+                                   "--log-level-stderr=error", "--log-level-console=" + console_level});
         invocation.argv.insert(invocation.argv.end(), words.begin(), words.end());
         for (const auto& variable : postgres::all_libpq_variables()) invocation.environment.emplace_back(variable, "");
         invocation.timeout = longest_silence;
         return invocation;
     }
 
-    static Invocation on_server(const bootstrap::HostServer& server, Invocation invocation) {
+    static Invocation on_server(const node::HostServer& server, Invocation invocation) {
         invocation.argv.insert(invocation.argv.end(),
                                {"--pg1-path=" + without_trailing_slash(server.data_dir), "--pg1-port=" + server.port,
                                 "--pg1-socket-path=" + server.socket_dir});

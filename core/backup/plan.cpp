@@ -187,7 +187,7 @@ Result<RestorePlan> complete_plan(Repository& repository, RestorePlan draft, con
     return fetch_partial_segment(repository, *archive, draft, copy).map([&] { return draft; });
 }
 
-Result<void> archive_until_now(const bootstrap::HostServer& primary, milliseconds timeout) {
+Result<void> archive_until_now(const node::HostServer& primary, milliseconds timeout) {
     const auto segment = query_row(primary, "SELECT txid_current()").and_then([&](const auto&) {
         return query_row(primary, "SELECT pg_walfile_name(pg_switch_wal() - 1)");
     });

@@ -28,7 +28,7 @@ Result<RestorePlan> complete_plan(Repository& repository, RestorePlan draft, con
 
 // On the primary: writes a commit, so that each earlier time lies before the end of the WAL, and waits until the
 // archive has it.
-Result<void> archive_until_now(const bootstrap::HostServer& primary, milliseconds timeout);
+Result<void> archive_until_now(const node::HostServer& primary, milliseconds timeout);
 
 std::string describe(const RestorePlan& plan);
 void to_json(nlohmann::json& json, const RestorePlan& plan);

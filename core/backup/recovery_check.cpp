@@ -5,7 +5,7 @@
 #include <cstring>
 
 #include "backup/archive.hpp"
-#include "bootstrap/sql.hpp"
+#include "node/sql.hpp"
 #include "output/units.hpp"
 #include "server/data_directory/wal_archive.hpp"
 
@@ -29,8 +29,8 @@ std::size_t number_at(std::string_view bytes, std::size_t offset) {
 }
 
 // The archive of a busy server ends within a record, which no recovery can replay.
-Result<void> check_rest_is_unfinished(Repository& repository, const RestorePlan& plan,
-                                      const bootstrap::HostServer& server, Lsn reached) {
+Result<void> check_rest_is_unfinished(Repository& repository, const RestorePlan& plan, const node::HostServer& server,
+                                      Lsn reached) {
     const auto lineage = Archive::of(repository, plan.backup).and_then([&](const Archive& archive) {
         return archive.lineage(plan.target.timeline.value());
     });
@@ -48,7 +48,7 @@ Result<void> check_rest_is_unfinished(Repository& repository, const RestorePlan&
     return {};
 }
 
-Result<void> check_position(Repository& repository, const RestorePlan& plan, const bootstrap::HostServer& server,
+Result<void> check_position(Repository& repository, const RestorePlan& plan, const node::HostServer& server,
                             Lsn reached) {
     constexpr int first_that_fails_before_target = 13;
     if (!plan.target.is_open_ended() && plan.backup.version >= first_that_fails_before_target) return {};
@@ -82,9 +82,8 @@ bool has_only_unfinished_record(std::string_view segment, std::size_t offset) {
     return true;
 }
 
-Result<std::string> check_recovery(Repository& repository, const RestorePlan& plan,
-                                   const bootstrap::HostServer& server) {
-    const auto table = bootstrap::query_as_superuser(server, std::string{recovered_sql});
+Result<std::string> check_recovery(Repository& repository, const RestorePlan& plan, const node::HostServer& server) {
+    const auto table = node::query_as_superuser(server, std::string{recovered_sql});
     if (!table) return fail(table.error());
     const auto& row = table->rows.at(0);
     const auto reached = parse_lsn(row.at(0).value_or("")).value_or(Lsn{});

@@ -7,8 +7,7 @@ namespace pgcm::backup {
 
 // Returns the position and the last commit's time, in words. Error: the result is partial, and the target does not
 // accept that.
-Result<std::string> check_recovery(Repository& repository, const RestorePlan& plan,
-                                   const bootstrap::HostServer& server);
+Result<std::string> check_recovery(Repository& repository, const RestorePlan& plan, const node::HostServer& server);
 
 // Whether a segment has, from that offset to its end, only a part of one record.
 bool has_only_unfinished_record(std::string_view segment, std::size_t offset);

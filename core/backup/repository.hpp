@@ -5,7 +5,7 @@
 #include "backup/catalog.hpp"
 #include "backup/programs.hpp"
 #include "backup/settings.hpp"
-#include "bootstrap/host_server.hpp"
+#include "node/sql.hpp"
 
 namespace pgcm::backup {
 
@@ -41,10 +41,10 @@ class Repository {
     // Returns what the tool objects to in its options.
     virtual Result<std::vector<std::string>> check_options() = 0;
     // Prepares the repository for that primary, also after a major upgrade among the `own` systems. Can be repeated.
-    virtual Result<void> create(const bootstrap::HostServer& primary, const Systems& own) = 0;
+    virtual Result<void> create(const node::HostServer& primary, const Systems& own) = 0;
     // Error: this host cannot write to the repository, or create() was not called for this system there.
     virtual Result<void> test(std::uint64_t system_identifier) = 0;
-    virtual Result<void> back_up(const bootstrap::HostServer& primary, BackupOrder order, const Watch& watch) = 0;
+    virtual Result<void> back_up(const node::HostServer& primary, BackupOrder order, const Watch& watch) = 0;
 
     virtual Result<Inventory> inventory() = 0;
     // Those that pgcm can restore. Error: refused, if there is no stanza.

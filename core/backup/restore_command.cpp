@@ -8,9 +8,9 @@
 #include "backup/orders.hpp"
 #include "backup/restore_host.hpp"
 #include "backup/restore_rules.hpp"
-#include "commands/planned/follow.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
+#include "operation/follow.hpp"
 #include "operation/store.hpp"
 #include "os/effective_user.hpp"
 #include "output/units.hpp"
@@ -31,7 +31,7 @@ class RestoreCommand {
         std::optional<RestorePlan> plan;
         auto done = find_participants();
         if (done)
-            done = operation::run_blocking_step(
+            done = server::run_blocking_step(
                 checks, options_.progress, "check", "check that the archive reaches " + describe(target),
                 [&] { return find_plan(target).map([&](const RestorePlan& found) { plan = found; }); });
         for (const auto& node : nodes_)
@@ -81,16 +81,14 @@ class RestoreCommand {
         OperationReport report{"finish_restore", options_.dry_run, {}};
         for (const auto& node : nodes_) {
             if (!done) break;
-            operation::StepRunner step{report, options_.progress, "remove_copy",
-                                       "remove the kept data on " + node.str()};
+            server::StepRunner step{report, options_.progress, "remove_copy", "remove the kept data on " + node.str()};
             if (!step.begin()) continue;
             const auto removed = send_order(agents_, node, Order::finish);
             done = step.end(removed.map([](const auto&) {}), removed ? removed->get<std::string>() : "");
         }
         for (const auto& node : absent_)
-            report.steps.push_back(operation::step_of("remove_copy", "remove the kept data on " + node,
-                                                      StepState::skipped,
-                                                      "it is down; run this again when it is back"));
+            report.steps.push_back(server::step_of("remove_copy", "remove the kept data on " + node, StepState::skipped,
+                                                   "it is down; run this again when it is back"));
         return done.map([&] { return report; });
     }
 
@@ -117,9 +115,9 @@ class RestoreCommand {
         OperationReport report{"abandon_restore", options_.dry_run, {}};
         return options_.agree(text)
             .and_then([&] {
-                return operation::run_blocking_step(report, options_.progress, "release",
-                                                    "start the server as a standby, and release the agent",
-                                                    [this] { return ask_worker_to_abandon(); });
+                return server::run_blocking_step(report, options_.progress, "release",
+                                                 "start the server as a standby, and release the agent",
+                                                 [this] { return ask_worker_to_abandon(); });
             })
             .map([&] { return report; });
     }
@@ -232,8 +230,8 @@ class RestoreCommand {
         const auto begun = send_order(agents_, record.coordinator, Order::begin, {{"record", record}});
         agents_.close(record.coordinator);
         if (!begun) return fail(begun.error());
-        return commands::follow_operation(cluster_, operation.id, {options_.progress, no_deadline})
-            .and_then(commands::outcome_of);
+        return operation::follow_operation(cluster_, operation.id, {options_.progress, no_deadline})
+            .and_then(operation::outcome_of);
     }
 
     Result<void> ask_worker_to_abandon() {

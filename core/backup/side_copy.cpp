@@ -6,7 +6,6 @@
 #include <thread>
 
 #include "backup/recovery_check.hpp"
-#include "bootstrap/programs.hpp"
 #include "os/clock.hpp"
 #include "os/file_transfer.hpp"
 #include "output/units.hpp"
@@ -16,6 +15,7 @@
 #include "server/data_directory/own_files.hpp"
 #include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/used_places.hpp"
+#include "server/programs.hpp"
 #include "upgrade/programs.hpp"
 #include "upgrade/trial_server.hpp"
 
@@ -195,29 +195,29 @@ Result<void> SideCopy::recover(const Repository& repository, const RestorePlan& 
 
 Result<void> SideCopy::promote(Repository& repository, const std::optional<RestorePlan>& plan, const Work& work,
                                const Watch& watch) const {
-    const auto check_and_work = [&](const bootstrap::HostServer& server) {
+    const auto check_and_work = [&](const node::HostServer& server) {
         const auto reached = plan ? check_recovery(repository, *plan, server) : Result<std::string>{};
         return reached.and_then([&](const std::string& text) { return work(server, text); });
     };
     return replay(repository, plan, check_and_work, watch).and_then([this] { return correct_newest_history(path_); });
 }
 
-Result<bootstrap::HostServer> SideCopy::private_server() const {
+Result<node::HostServer> SideCopy::private_server() const {
     const auto version = server::major_version(path_);
     if (!version) return fail(version.error());
-    bootstrap::HostServer server{.version = std::to_string(*version),
-                                 .name = {},
-                                 .data_dir = path_,
-                                 .bin_dir = files_.bin_dir,
-                                 .owner = owner_name(path_),
-                                 .socket_dir = work_dir_,
-                                 .passfile = {},
-                                 .superuser = {}};
+    node::HostServer server{.version = std::to_string(*version),
+                            .name = {},
+                            .data_dir = path_,
+                            .bin_dir = files_.bin_dir,
+                            .owner = owner_name(path_),
+                            .socket_dir = work_dir_,
+                            .passfile = {},
+                            .superuser = {}};
     server.superuser.set("user", server.owner);
     return server;
 }
 
-Invocation SideCopy::postgres_for(const bootstrap::HostServer& server) const {
+Invocation SideCopy::postgres_for(const node::HostServer& server) const {
     const upgrade::Copy copy{std::stoi(server.version), {path_, files_.bin_dir, files().config_file}};
     auto postgres = upgrade::trial_invocation(copy, server);
     auto& options = postgres.argv;
@@ -278,7 +278,7 @@ Result<void> SideCopy::run_server(const Repository& repository, const std::optio
     return fail(recovery_failed + recovery_failure(server::log_tail(postgres.log_file)), "see " + postgres.log_file);
 }
 
-Result<bootstrap::HostServer> SideCopy::start() const {
+Result<node::HostServer> SideCopy::start() const {
     // Also for whoever starts it by hand.
     auto server =
         server::set_parameters(path_, {{"archive_mode", "off"}}).and_then([this] { return private_server(); });
@@ -301,8 +301,8 @@ bool SideCopy::is_running() const {
 }
 
 Result<void> SideCopy::signal_stop(const std::string& mode) const {
-    return bootstrap::run_program(upgrade::server_program({0, {path_, files_.bin_dir, ""}}, "pg_ctl",
-                                                          {"stop", "--no-wait", "-m", mode, "-D", path_}));
+    return run_program(
+        server::installed_program(files_.bin_dir, "pg_ctl", {"stop", "--no-wait", "-m", mode, "-D", path_}));
 }
 
 Result<void> SideCopy::stop() const {

@@ -34,12 +34,12 @@ class SideCopy {
     // Replays up to the target, begins a timeline that the archive does not have, and calls `work` with that server and
     // the result of check_recovery(). A copy without a plan replays its own timeline. The new WAL stays in pg_wal, to
     // be archived if the copy is ever used.
-    using Work = std::function<Result<void>(const bootstrap::HostServer&, const std::string& reached)>;
+    using Work = std::function<Result<void>(const node::HostServer&, const std::string& reached)>;
     Result<void> promote(Repository& repository, const std::optional<RestorePlan>& plan, const Work& work,
                          const Watch& watch) const;
 
     // Starts a promoted copy, which then outlives this process. It can never archive again.
-    Result<bootstrap::HostServer> start() const;
+    Result<node::HostServer> start() const;
     bool is_running() const;
     Result<void> stop() const;
 
@@ -49,9 +49,9 @@ class SideCopy {
     Tablespaces places_for(const Tablespaces& tablespaces, const std::string& stamp) const;
     Result<void> check_tablespace_links(const Tablespaces& places) const;
     Result<void> prepare_recovery() const;
-    Result<bootstrap::HostServer> private_server() const;
-    Invocation postgres_for(const bootstrap::HostServer& server) const;
-    using Ready = std::function<Result<void>(const bootstrap::HostServer&)>;
+    Result<node::HostServer> private_server() const;
+    Invocation postgres_for(const node::HostServer& server) const;
+    using Ready = std::function<Result<void>(const node::HostServer&)>;
     Result<void> replay(const Repository& repository, const std::optional<RestorePlan>& plan, const Ready& work,
                         const Watch& watch) const;
     Result<void> run_server(const Repository& repository, const std::optional<RestorePlan>& plan, const Ready& work,

@@ -4,9 +4,9 @@
 #include <nlohmann/json.hpp>
 
 #include "backup/repository.hpp"
-#include "bootstrap/programs.hpp"
 #include "model/json_reader.hpp"
 #include "node/cipher.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::backup {
 namespace {
@@ -21,7 +21,7 @@ class SiteProgram final : public Repository {
 
     Result<std::vector<std::string>> check_options() override { return {}; }
 
-    Result<void> create(const bootstrap::HostServer& primary, const Systems& /*own*/) override {
+    Result<void> create(const node::HostServer& primary, const Systems& /*own*/) override {
         return run_to_success(on_server(primary, {"create"}));
     }
 
@@ -29,7 +29,7 @@ class SiteProgram final : public Repository {
         return run_to_success(call({"test", std::to_string(system_identifier)}));
     }
 
-    Result<void> back_up(const bootstrap::HostServer& primary, BackupOrder order, const Watch& watch) override {
+    Result<void> back_up(const node::HostServer& primary, BackupOrder order, const Watch& watch) override {
         const auto invocation =
             on_server(primary, {"backup", order.is_full ? "full" : "incremental", order.keeps_old ? "keep" : "expire"});
         return run_to_success(invocation, watch);
@@ -82,13 +82,13 @@ class SiteProgram final : public Repository {
   private:
     Invocation call(std::vector<std::string> words) const {
         words.insert(words.begin(), program_);
-        auto invocation = bootstrap::program(std::move(words));
+        auto invocation = program(std::move(words));
         invocation.timeout = no_deadline;
         invocation.silence = longest_silence;
         return invocation;
     }
 
-    Invocation on_server(const bootstrap::HostServer& server, std::vector<std::string> words) const {
+    Invocation on_server(const node::HostServer& server, std::vector<std::string> words) const {
         auto invocation = call(std::move(words));
         invocation.environment = {{"PGDATA", server.data_dir},
                                   {"PGHOST", server.socket_dir},

@@ -2,9 +2,9 @@
 
 #include <thread>
 
-#include "bootstrap/sql.hpp"
 #include "config/load.hpp"
 #include "config/members.hpp"
+#include "node/sql.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
 #include "postgres/protocol.hpp"
@@ -45,8 +45,8 @@ Result<Addresses> last_writers(Repository& repository) {
         [&](const Backups& all) { return all.empty() ? Result<Addresses>{} : repository.writers(all.back()); });
 }
 
-Addresses former_addresses(const bootstrap::HostServer& restored) {
-    const auto setting = bootstrap::query_as_superuser(
+Addresses former_addresses(const node::HostServer& restored) {
+    const auto setting = node::query_as_superuser(
         restored, "SET LOCAL SESSION AUTHORIZATION pgcm; " + postgres::read_setting(postgres::members_setting));
     const auto members = config::read_setting(setting ? setting->single().value_or("") : "");
     if (!members) return {};
@@ -63,7 +63,7 @@ Result<bool> check_servers_are_down(const Addresses& addresses) {
         conninfo.set("host", address.substr(0, colon)).set("port", address.substr(colon + 1));
         conninfo.set("user", "pgcm_probe").set("dbname", "pgcm").set("password", "none");
 
-        const auto answer = bootstrap::query({}, conninfo, "");
+        const auto answer = node::query({}, conninfo, "");
         const auto reach = answer ? Reach::accepting : answer.error().reach;
         if (reach == Reach::accepting || reach == Reach::rejecting || reach == Reach::stalled)
             return fail(in_use("its server at " + address + " is running"));
@@ -90,7 +90,7 @@ Result<void> check_is_abandoned(Repository& repository, const Backup& backup, co
 }
 
 Result<void> check_has_no_other_writer(Repository& repository, const config::Config& config,
-                                       const bootstrap::HostServer& primary) {
+                                       const node::HostServer& primary) {
     const auto backups = repository.backups();
     if (!backups) return fail(backups.error());
     if (backups->empty()) return {};

@@ -9,7 +9,7 @@ Addresses addresses_of(const config::Config& config);
 // Of the cluster that has taken the newest backup. Empty: not known.
 Result<Addresses> last_writers(Repository& repository);
 // Of the membership in a restored server's catalog. Empty: it has none.
-Addresses former_addresses(const bootstrap::HostServer& restored);
+Addresses former_addresses(const node::HostServer& restored);
 
 // Error: a server answers. Returns whether all hosts have answered that none runs, which silence does not show.
 Result<bool> check_servers_are_down(const Addresses& addresses);
@@ -21,6 +21,6 @@ Result<void> check_is_abandoned(Repository& repository, const Backup& backup, co
 
 // For a running cluster that is about to use the repository: what was stored there last is its own.
 Result<void> check_has_no_other_writer(Repository& repository, const config::Config& config,
-                                       const bootstrap::HostServer& primary);
+                                       const node::HostServer& primary);
 
 }  // namespace pgcm::backup

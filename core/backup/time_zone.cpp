@@ -4,7 +4,7 @@
 
 #include <boost/algorithm/string/case_conv.hpp>
 
-#include "bootstrap/sql.hpp"
+#include "node/sql.hpp"
 #include "operation/blocking_cluster.hpp"
 
 namespace pgcm::backup {
@@ -37,11 +37,11 @@ std::optional<WallTime> moment_by_server(const config::Config& config, WallTime 
     const auto primary = cluster.primary();
     if (!primary) return std::nullopt;
     const bool is_full_name = zone.find('/') != std::string::npos;
-    const auto name = is_full_name ? bootstrap::literal(zone) : "pg_catalog.current_setting('log_timezone')";
+    const auto name = is_full_name ? node::literal(zone) : "pg_catalog.current_setting('log_timezone')";
     if (!cluster.query(*primary, "SELECT pg_catalog.set_config('TimeZone', " + name + ", false)")) return std::nullopt;
 
-    const auto moments = cluster.query(*primary, fmt::format(moments_sql, bootstrap::literal(format_time(local)),
-                                                             bootstrap::literal(zone), is_full_name));
+    const auto moments = cluster.query(
+        *primary, fmt::format(moments_sql, node::literal(format_time(local)), node::literal(zone), is_full_name));
     if (!moments || moments->rows.size() != 1) return std::nullopt;
     return parse_time(moments->single().value_or(""));
 }

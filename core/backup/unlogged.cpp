@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include "backup/programs.hpp"
-#include "bootstrap/sql.hpp"
+#include "node/sql.hpp"
 #include "os/file_transfer.hpp"
 #include "server/data_directory/control_data.hpp"
 #include "server/data_directory/used_places.hpp"
-#include "upgrade/programs.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::backup {
 namespace {
@@ -60,19 +60,19 @@ Result<void> link_or_copy(const std::string& from, const std::string& to) {
     return rename_durably(temporary, to);
 }
 
-Result<void> rebuild_gist_indexes(const bootstrap::HostServer& server, const std::string& database_oid) {
-    const auto database = bootstrap::query_as_superuser(
+Result<void> rebuild_gist_indexes(const node::HostServer& server, const std::string& database_oid) {
+    const auto database = node::query_as_superuser(
         server, "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 AND oid = " + database_oid);
     if (!database) return fail(database.error());
     const auto name = database->single();
     if (!name) return {};
-    const auto indexes = bootstrap::query_as_superuser(server, std::string{unlogged_gist_indexes_sql}, *name);
+    const auto indexes = node::query_as_superuser(server, std::string{unlogged_gist_indexes_sql}, *name);
     if (!indexes) return fail(indexes.error());
 
     // By a program, because it may take longer than a query's timeout.
     for (const auto& row : indexes->rows) {
-        auto reindex = upgrade::server_program(
-            {0, {server.data_dir, server.bin_dir, ""}}, "reindexdb",
+        auto reindex = server::installed_program(
+            server.bin_dir, "reindexdb",
             {"--index=" + row.at(0).value_or(""), "--host=" + server.socket_dir, "--port=" + server.port,
              "--username=" + server.owner, "--no-password",
              "--dbname=" + postgres::Conninfo{}
@@ -102,7 +102,7 @@ Result<void> save_unlogged_files(const std::string& data_dir, const std::string&
     });
 }
 
-Result<void> restore_unlogged_files(const bootstrap::HostServer& server) {
+Result<void> restore_unlogged_files(const node::HostServer& server) {
     std::set<std::string> database_oids;
     auto done = for_each_database_directory(
         server.data_dir, [&](const std::string& directory, const Paths& names) -> Result<void> {

@@ -1,7 +1,7 @@
 #include "backup/wal_reader.hpp"
 
-#include "bootstrap/programs.hpp"
 #include "server/data_directory/wal_archive.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::backup {
 
@@ -75,7 +75,7 @@ Result<std::optional<WalRecord>> WalReader::find(std::vector<std::string> segmen
         const auto has_next = fetch(next);
 
         // It fails at the end of what it can read.
-        auto waldump = bootstrap::program({server::tool(files_.bin_dir, "pg_waldump"), "--path=" + work_dir_});
+        auto waldump = program({server::tool(files_.bin_dir, "pg_waldump"), "--path=" + work_dir_});
         if (!manager.empty()) waldump.argv.push_back("--rmgr=" + manager);
         waldump.argv.push_back(segment);
         if (has_next && timeline_of_wal_file(segment) == timeline_of_wal_file(next)) waldump.argv.push_back(next);

@@ -7,9 +7,9 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
-#include "bootstrap/programs.hpp"
 #include "node/hba_block.hpp"
 #include "postgres/conninfo.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::bootstrap {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "bootstrap/programs.hpp"
 #include "os/sync.hpp"
 #include "os/watch_unit.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::bootstrap {
 namespace {

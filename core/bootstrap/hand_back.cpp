@@ -4,17 +4,17 @@
 #include <fmt/ranges.h>
 
 #include "bootstrap/debian_units.hpp"
+#include "bootstrap/host_server.hpp"
 #include "bootstrap/passfile.hpp"
 #include "bootstrap/patroni.hpp"
-#include "bootstrap/programs.hpp"
-#include "bootstrap/sql.hpp"
 #include "config/instance.hpp"
 #include "model/slot_names.hpp"
 #include "node/rotation.hpp"
 #include "node/workers.hpp"
-#include "operation/steps.hpp"
 #include "os/effective_user.hpp"
 #include "os/watch_unit.hpp"
+#include "server/programs.hpp"
+#include "server/steps.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
@@ -64,7 +64,7 @@ class HandBack {
   private:
     void step(std::string name, std::string what, const std::function<Result<void>()>& work) {
         if (outcome_)
-            outcome_ = operation::run_blocking_step(report_, request_.progress, std::move(name), std::move(what), work);
+            outcome_ = server::run_blocking_step(report_, request_.progress, std::move(name), std::move(what), work);
     }
 
     bool may_fail_over() const {
@@ -146,7 +146,7 @@ class HandBack {
     const config::Config& config_;
     const HandBackRequest& request_;
     const std::string instance_;
-    const Conninfo caller_login_ = clear_postgres_environment();
+    const Conninfo caller_login_ = node::clear_postgres_environment();
     HostServer server_;
     bool under_patroni_ = false;
     OperationReport report_;

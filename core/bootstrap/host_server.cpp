@@ -6,11 +6,10 @@
 #include <sstream>
 
 #include "bootstrap/addresses.hpp"
-#include "bootstrap/programs.hpp"
 #include "bootstrap/unfinished_server.hpp"
 #include "os/server_processes.hpp"
 #include "os/sync.hpp"
-#include "postgres/socket_directory.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
@@ -64,28 +63,20 @@ std::string free_port(const std::set<int>& taken = {}) {
     return "5432";
 }
 
-// The pid, the data directory, the start time, the port, the socket's directory. Empty: the server is not running.
-std::vector<std::string> postmaster_pid_lines(const std::string& data_dir) {
-    auto lines = postgres::split(read_file(data_dir + "/postmaster.pid").value_or("").value_or(""), '\n');
-    if (lines.size() <= 5) return {};
-    const bool runs = is_postmaster(std::atoi(lines[0].c_str()), std::atoll(lines[2].c_str()), real_place(data_dir));
-    return runs ? lines : std::vector<std::string>{};
-}
-
 Result<HostServer> in_directory(const std::string& data_dir, const std::string& bin_dir) {
     auto version_file = read_file(data_dir + "/PG_VERSION");
     if (!version_file) return fail(version_file.error());
     if (is_unfinished_server(data_dir)) version_file->reset();
     const auto version = postgres::split(version_file->value_or(""), '\n').front();
 
-    auto installation = find_installation(version, bin_dir);
-    // sudo resets PATH, but a running server shows where its programs are.
-    if (const auto lines = postmaster_pid_lines(data_dir); !installation && !lines.empty())
-        installation = find_installation(version, parent_of(program_of(std::atoi(lines[0].c_str()))));
-    if (!installation) return fail(installation.error());
-
     HostServer server;
     server.data_dir = data_dir;
+    auto installation = server::find_installation(version, bin_dir);
+    // sudo resets PATH, but a running server shows where its programs are.
+    if (const int pid = read_postmaster_pid(server); !installation && pid != 0)
+        installation = server::find_installation(version, parent_of(program_of(pid)));
+    if (!installation) return fail(installation.error());
+
     server.exists = version_file->has_value();
     server.version = installation->version;
     server.bin_dir = installation->bin_dir;
@@ -115,7 +106,7 @@ std::string server_name_of(std::string instance) {
 
 Result<HostServer> default_new_server(const std::string& instance) {
     const auto folder = instance.empty() ? "data" : instance;
-    if (const auto packaged = packaged_installations(); !packaged.empty()) {
+    if (const auto packaged = server::packaged_installations(); !packaged.empty()) {
         const auto& [version, bin_dir] = packaged.front();
         if (bin_dir.starts_with("/usr/pgsql-"))
             return in_directory("/var/lib/pgsql/" + version + "/" + folder, bin_dir);
@@ -148,14 +139,6 @@ Result<HostServer> select_server(const std::string& data_dir, const std::string&
 }
 
 }  // namespace
-
-void read_postmaster_pid(HostServer& server) {
-    const auto lines = postmaster_pid_lines(server.data_dir);
-    server.runs = !lines.empty();
-    if (!server.runs) return;
-    server.port = lines[3];
-    server.socket_dir = postgres::absolute_socket_directory(lines[4], server.data_dir);
-}
 
 Result<HostServer> find_server(const std::string& data_dir, const std::string& bin_dir, const ServerSearch& search) {
     auto server = select_server(data_dir, bin_dir, search);

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "bootstrap/addresses.hpp"
-#include "bootstrap/sql.hpp"
+#include "bootstrap/host_server.hpp"
 
 namespace pgcm::bootstrap {
 namespace {

@@ -5,9 +5,8 @@
 #include <thread>
 
 #include "bootstrap/debian_units.hpp"
+#include "bootstrap/host_server.hpp"
 #include "bootstrap/passfile.hpp"
-#include "bootstrap/programs.hpp"
-#include "bootstrap/sql.hpp"
 #include "bootstrap/unfinished_server.hpp"
 #include "config/instance.hpp"
 #include "config/load.hpp"
@@ -17,6 +16,7 @@
 #include "os/blocking.hpp"
 #include "os/effective_user.hpp"
 #include "os/watch_unit.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::bootstrap {
 namespace {

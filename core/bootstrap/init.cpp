@@ -3,6 +3,7 @@
 
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/etcd_access.hpp"
+#include "bootstrap/host_server.hpp"
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/invitation.hpp"
@@ -10,7 +11,6 @@
 #include "bootstrap/other_clusters.hpp"
 #include "bootstrap/patroni.hpp"
 #include "bootstrap/roles.hpp"
-#include "bootstrap/sql.hpp"
 #include "bootstrap/unfinished_server.hpp"
 #include "config/instance.hpp"
 #include "config/load.hpp"
@@ -479,7 +479,7 @@ class Init {
 
     const std::string cluster_;
     const SetUpRequest& request_;
-    const Conninfo caller_login_ = clear_postgres_environment();
+    const Conninfo caller_login_ = node::clear_postgres_environment();
     const OtherClusters others_{request_};
     HostServer server_;
     std::optional<int> http_port_;  // empty: the default ports

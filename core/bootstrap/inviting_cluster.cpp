@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
+#include "bootstrap/host_server.hpp"
 #include "bootstrap/roles.hpp"
-#include "bootstrap/sql.hpp"
 #include "config/etcd.hpp"
 #include "config/load.hpp"
 #include "config/upgraded_paths.hpp"
@@ -54,7 +54,7 @@ Result<void> fetch_agent_configuration(InvitingCluster& cluster, const Conninfo&
                       .and_then([&](const config::Config& allowed) { return config::members_of(allowed, {}); });
     if (!members) return fail(members.error());
 
-    const auto file = query({}, login, "SELECT encode(pgcm.agent_configuration(), 'hex')");
+    const auto file = node::query({}, login, "SELECT encode(pgcm.agent_configuration(), 'hex')");
     const auto text = from_hex(file ? file->single().value_or("") : "").value_or("");
     cluster.toml = config::with_members(!text.empty() && config::is_utf8(text) ? text : cluster.invitation.toml,
                                         config::without_defaults(*members));
@@ -87,9 +87,9 @@ Result<void> find_primary(InvitingCluster& cluster, const Conninfo& contacted, c
     std::vector<std::string> others;
     for (const auto& node : nodes) {
         const auto login = invited_login(node.conninfo, code);
-        const auto result = query({}, login,
-                                  "SELECT host(inet_client_addr()), current_setting('port'), "
-                                  "current_setting('listen_addresses') WHERE NOT pg_is_in_recovery()");
+        const auto result = node::query({}, login,
+                                        "SELECT host(inet_client_addr()), current_setting('port'), "
+                                        "current_setting('listen_addresses') WHERE NOT pg_is_in_recovery()");
         if (!result || result->rows.empty()) {
             others.push_back(node.name.str() + ": " + (result ? "standby" : result.error().message));
             continue;
@@ -108,7 +108,7 @@ Result<void> find_primary(InvitingCluster& cluster, const Conninfo& contacted, c
 
 Result<void> fetch_server_configuration(InvitingCluster& cluster) {
     const auto files =
-        query({}, cluster.login, "SELECT name, encode(content, 'hex'), is_hba FROM pgcm.configuration_files()");
+        node::query({}, cluster.login, "SELECT name, encode(content, 'hex'), is_hba FROM pgcm.configuration_files()");
     if (!files) return fail(to_error(files.error(), "could not read the configuration files of the primary"));
     if (files->rows.empty()) return fail(ErrorCode::refused, "the invitation has expired", new_invitation_hint);
 
@@ -134,7 +134,7 @@ Result<InvitingCluster> contact_cluster(const std::string& member, const std::st
     const auto address = parse_member(member);
     if (!address) return fail(address.error());
     const auto login = invited_login(*address, code);
-    const auto result = query({}, login, std::string{invitation_sql});
+    const auto result = node::query({}, login, std::string{invitation_sql});
 
     // SQLSTATE class 28 is a failed authentication.
     const bool is_rejected = result ? result->rows.empty() : result.error().sqlstate.starts_with("28");
@@ -161,7 +161,7 @@ Result<InvitingCluster> contact_cluster(const std::string& member, const std::st
 std::optional<config::Membership> current_members(const InvitingCluster& cluster, const HostServer& local) {
     auto login = cluster.login;
     login.set("user", "pgcm").set("password", cluster.invitation.passwords.at("pgcm"));
-    const auto stored = query(local, login, postgres::read_setting(postgres::members_setting));
+    const auto stored = node::query(local, login, postgres::read_setting(postgres::members_setting));
     return stored ? config::read_setting(stored->single().value_or("")) : std::nullopt;
 }
 
@@ -170,9 +170,10 @@ Result<node::HbaBlock> request_admission(const InvitingCluster& cluster, const H
     const auto& node = *config.find(*config.local);
     const auto addresses =
         fmt::format("{{{}}}", fmt::join(node::source_addresses_towards(node::member_hosts(config)), ","));
-    const auto requested = query(local, cluster.login,
-                                 fmt::format("SELECT pgcm.request_admission({}, {}, {})", literal(node.name.str()),
-                                             literal(node::configured_host(node)), literal(addresses)));
+    const auto requested =
+        node::query(local, cluster.login,
+                    fmt::format("SELECT pgcm.request_admission({}, {}, {})", literal(node.name.str()),
+                                literal(node::configured_host(node)), literal(addresses)));
     if (!requested) return fail(to_error(requested.error(), "could not register this host on the primary"));
 
     const auto& passwords = cluster.invitation.passwords;
@@ -181,7 +182,7 @@ Result<node::HbaBlock> request_admission(const InvitingCluster& cluster, const H
 
     auto login = cluster.login;
     login.set("user", "pgcm").set("password", passwords.at("pgcm"));
-    const auto result = query(local, login, node::admission_sql(config));
+    const auto result = node::query(local, login, node::admission_sql(config));
     if (!result) return fail(to_error(result.error(), "could not read the members' addresses from the primary"));
     return node::read_admission(config, *result).block;
 }

@@ -8,15 +8,14 @@
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/etcd_access.hpp"
 #include "bootstrap/host_files.hpp"
+#include "bootstrap/host_server.hpp"
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
 #include "bootstrap/inviting_cluster.hpp"
 #include "bootstrap/mounted_directory.hpp"
 #include "bootstrap/other_clusters.hpp"
 #include "bootstrap/patroni.hpp"
-#include "bootstrap/programs.hpp"
 #include "bootstrap/roles.hpp"
-#include "bootstrap/sql.hpp"
 #include "bootstrap/unfinished_server.hpp"
 #include "commands/poolers.hpp"
 #include "config/load.hpp"
@@ -28,6 +27,7 @@
 #include "output/json.hpp"
 #include "server/data_directory/auto_conf.hpp"
 #include "server/data_directory/used_places.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::bootstrap {
 namespace {
@@ -201,7 +201,7 @@ class Join {
 
     Result<void> locate_server() {
         const auto& theirs = cluster_.config.server;
-        const auto installation = find_installation(cluster_.invitation.version, theirs.bin_dir);
+        const auto installation = server::find_installation(cluster_.invitation.version, theirs.bin_dir);
         if (!installation) return fail(installation.error());
         auto found = find_server(request_.data_dir.empty() ? theirs.data_dir : request_.data_dir, installation->bin_dir,
                                  others_.server_search());
@@ -501,7 +501,7 @@ class Join {
 
 Result<SetUp> join(const std::string& host, const std::string& code, const SetUpRequest& request) {
     if (auto allowed = may_set_up(request); !allowed) return fail(allowed.error());
-    auto caller_login = clear_postgres_environment();
+    auto caller_login = node::clear_postgres_environment();
     auto cluster = contact_cluster(host, code);
     if (!cluster) return fail(cluster.error());
     return Join(std::move(*cluster), std::move(caller_login), request).run();

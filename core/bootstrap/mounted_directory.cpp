@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "bootstrap/programs.hpp"
 #include "os/removal.hpp"
 #include "os/sync.hpp"
 #include "server/data_directory/own_files.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::bootstrap {
 

@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "bootstrap/debian_units.hpp"
-#include "bootstrap/sql.hpp"
+#include "bootstrap/host_server.hpp"
 #include "model/json_reader.hpp"
 #include "os/host_shutdown.hpp"
 

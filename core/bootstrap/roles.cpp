@@ -4,10 +4,10 @@
 
 #include <thread>
 
+#include "bootstrap/host_server.hpp"
 #include "bootstrap/invitation.hpp"
-#include "bootstrap/privileges.hpp"
-#include "bootstrap/sql.hpp"
 #include "node/hba_block.hpp"
+#include "node/privileges.hpp"
 #include "os/clock.hpp"
 #include "postgres/password.hpp"
 
@@ -133,7 +133,7 @@ Result<bool> test_remote_logins(const HostServer& local, const config::Node& nod
         if (session) continue;
 
         const auto& failure = session.error();
-        const bool is_down = failure.reach != Reach::rejecting || failure.sqlstate == cannot_connect_now;
+        const bool is_down = failure.reach != Reach::rejecting || failure.sqlstate == node::cannot_connect_now;
         if (is_down && unreachable == Unreachable::passes) return false;
         return fail(login_error(local, node, login, failure));
     }

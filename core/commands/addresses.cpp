@@ -40,7 +40,7 @@ class AddressesCommand {
 
     void add_step(std::string name, std::string what, StepState state, std::string detail) {
         if (request_.dry_run && state == StepState::done) state = StepState::planned;
-        result_.report.steps.push_back(operation::step_of(std::move(name), std::move(what), state, std::move(detail)));
+        result_.report.steps.push_back(server::step_of(std::move(name), std::move(what), state, std::move(detail)));
         if (request_.progress) request_.progress(result_.report.steps.back());
     }
 
@@ -167,7 +167,7 @@ class AddressesCommand {
             return {};
         }
 
-        if (request_.progress) request_.progress(operation::step_of("store", what, StepState::running, ""));
+        if (request_.progress) request_.progress(server::step_of("store", what, StepState::running, ""));
         const auto stored = store_when_possible(*moved);
         if (!stored)
             return fail(stored.error().code,

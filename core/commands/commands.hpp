@@ -5,8 +5,8 @@
 #include "config/members.hpp"
 #include "model/decision.hpp"
 #include "model/view.hpp"
-#include "operation/steps.hpp"
 #include "server/operations.hpp"
+#include "server/steps.hpp"
 
 namespace pgcm::commands {
 
@@ -19,7 +19,7 @@ struct CommandResult {
     OperationReport report;
 };
 
-using operation::Progress;
+using Progress = server::StepProgress;
 using Agree = std::function<Result<void>(const std::string& plan)>;  // asked before anything is done
 
 struct Request {

@@ -6,10 +6,11 @@
 #include <list>
 #include <map>
 
-#include "commands/admin_client.hpp"
+#include "commands/commands.hpp"
 #include "monitor/observer.hpp"
 #include "node/admin/key.hpp"
 #include "node/cipher.hpp"
+#include "operation/admin_client.hpp"
 #include "operation/preconditions.hpp"
 #include "os/blocking.hpp"
 #include "server/server_connection.hpp"
@@ -50,10 +51,10 @@ class HbaCommand {
     }
 
   private:
-    AdminClient& primary() { return agents_.front(); }
+    operation::AdminClient& primary() { return agents_.front(); }
 
-    static auto failed_on(const AdminClient& client, const Error& error) {
-        return failed_to("change pg_hba.conf on " + client.node().str(), error);
+    static auto failed_on(const operation::AdminClient& client, const Error& error) {
+        return operation::failed_to("change pg_hba.conf on " + client.node().str(), error);
     }
 
     Result<void> find_nodes(const View& view) {
@@ -72,11 +73,11 @@ class HbaCommand {
         return {};
     }
 
-    asio::awaitable<Result<void>> connect() { return connect_all(agents_, "change pg_hba.conf"); }
+    asio::awaitable<Result<void>> connect() { return operation::connect_all(agents_, "change pg_hba.conf"); }
 
     asio::awaitable<Result<void>> plan(const HbaEdit& edit) {
         // Recovers entries whose commit was lost. A failure must not prevent the removal of the entry that causes it.
-        if (!request_.dry_run) (void)co_await primary().order("hba_catch_up");
+        if (!request_.dry_run) (void)co_await primary().order(postgres::AdminRequest::hba_catch_up);
         const auto stored = co_await primary().query("SELECT max(version), max(entries) FROM pgcm.hba");
         if (!stored) co_return failed_on(primary(), stored.error());
         version_ = stored->single().value_or("0");
@@ -110,8 +111,9 @@ class HbaCommand {
         co_return done;
     }
 
-    asio::awaitable<Result<void>> try_entries(AdminClient& client) {
-        const auto done = co_await client.order("hba_try", edited_.entries, std::to_string(edited_.added));
+    asio::awaitable<Result<void>> try_entries(operation::AdminClient& client) {
+        const auto done =
+            co_await client.order(postgres::AdminRequest::hba_try, edited_.entries, std::to_string(edited_.added));
         if (!done) co_return failed_on(client, done.error());
         co_return done;
     }
@@ -119,11 +121,11 @@ class HbaCommand {
     // pgcm's own block protects its two roles, but an adopted cluster may use others. The first call records which
     // logins work, and the second one fails if one of those no longer does.
     asio::awaitable<Result<void>> test_logins() {
-        node::Fields request(1, "test_logins");
+        node::Fields request;
         for (const auto& client : agents_) request.push_back(client.node().str());
 
         for (auto& client : agents_) {
-            const auto errors = co_await client.call(request);
+            const auto errors = co_await client.call(postgres::AdminRequest::test_logins, request);
             if (!errors) co_return failed_on(client, errors.error());
             const auto& before = login_errors_.try_emplace(client.node(), *errors).first->second;
             for (std::size_t i = 0; i < errors->size(); ++i)
@@ -147,7 +149,7 @@ class HbaCommand {
         if (!version) co_return fail(ErrorCode::busy, "another command has changed the entries", "pgcm hba list");
 
         // An agent that misses this reads the entries from the table.
-        for (auto& client : agents_) (void)co_await client.order("hba_confirm", *version);
+        for (auto& client : agents_) (void)co_await client.order(postgres::AdminRequest::hba_confirm, *version);
         co_return Result<void>{};
     }
 
@@ -155,7 +157,7 @@ class HbaCommand {
     asio::awaitable<void> roll_back(Error& error) {
         std::string pending;
         for (auto& client : agents_) {
-            const auto undone = co_await client.order("hba_roll_back");
+            const auto undone = co_await client.order(postgres::AdminRequest::hba_roll_back);
             if (!undone) pending += (pending.empty() ? "" : ", ") + client.node().str();
         }
         if (may_be_stored_) {
@@ -170,7 +172,7 @@ class HbaCommand {
 
     template <class Work>
     asio::awaitable<Result<void>> step(std::string name, std::string what, Work work) {
-        return operation::run_step(report_, request_.progress, std::move(name), std::move(what), std::move(work));
+        return server::run_step(report_, request_.progress, std::move(name), std::move(what), std::move(work));
     }
 
     const config::Config& config_;
@@ -178,7 +180,7 @@ class HbaCommand {
     asio::io_context& io_;
     SystemClock clock_;
     monitor::Observer observer_;
-    std::list<AdminClient> agents_;  // the primary's is the first
+    std::list<operation::AdminClient> agents_;  // the primary's is the first
     std::map<NodeName, node::Fields> login_errors_;
     std::string unavailable_, version_;
     EditedHba edited_;
@@ -193,7 +195,7 @@ Result<std::vector<HbaFile>> list_hba(const config::Config& config) {
     postgres::Resolver resolver;
     std::vector<HbaFile> files;
     for (const auto& node : config.nodes) {
-        server::ServerConnection server(io.get_executor(), resolver, schema_conninfo(config, node.name),
+        server::ServerConnection server(io.get_executor(), resolver, operation::schema_conninfo(config, node.name),
                                         node.name.str(), config.command_timeout);
         files.push_back({node.name, block_on(io, read_hba_lines(server))});
     }

@@ -33,8 +33,8 @@ HealthWait wait_for_health(config::Config config, milliseconds timeout, bool wit
         const auto state = !is_over ? StepState::running : obstacle.empty() ? StepState::done : StepState::failed;
         const bool is_news = is_over ? !reported.empty() : obstacle != reported;
         if (progress && is_news)
-            progress(operation::step_of("wait", "wait until the cluster is healthy", state, obstacle,
-                                        to_ms(clock.now() - began)));
+            progress(server::step_of("wait", "wait until the cluster is healthy", state, obstacle,
+                                     to_ms(clock.now() - began)));
         if (is_over) return {view, config.policy, obstacle};
         reported = obstacle;
 

@@ -83,7 +83,7 @@ class Command {
 
     void hook_said(node::Level level, const std::string& text) {
         if (level == node::Level::error && request_.progress)
-            request_.progress(operation::step_of("hook", "a hook failed", StepState::skipped, text));
+            request_.progress(server::step_of("hook", "a hook failed", StepState::skipped, text));
     }
 
     void tell(const Step& step) {
@@ -218,8 +218,7 @@ class Command {
         const bool is_only_primary = serving.size() == 1 && serving.front()->node == config_.local;
         if (request_.kind != ActionKind::promote || !is_only_primary) return false;
 
-        const auto step =
-            operation::step_of("promote", answer_.action, StepState::skipped, "it is the primary already");
+        const auto step = server::step_of("promote", answer_.action, StepState::skipped, "it is the primary already");
         answer_.report = {"promote", request_.dry_run, {step}};
         if (request_.progress) request_.progress(step);
         return true;
@@ -234,8 +233,8 @@ class Command {
                           !diverged(local, primary).value_or(true);
         if (!well) return false;
         const auto step =
-            operation::step_of("prove_streaming", fmt::format("make {} a standby of {}", local.node.str(), to.str()),
-                               StepState::skipped, "already streaming; use --method basebackup to re-clone it");
+            server::step_of("prove_streaming", fmt::format("make {} a standby of {}", local.node.str(), to.str()),
+                            StepState::skipped, "already streaming; use --method basebackup to re-clone it");
         answer_.report = {"rejoin", request_.dry_run, {step}};
         if (request_.progress) request_.progress(step);
         return true;
@@ -349,7 +348,7 @@ class Command {
         co_await hooks_.settled();
         if (!done) co_return fail(done.error());
         const auto state_of_step = request_.dry_run ? StepState::planned : StepState::done;
-        answer_.report.steps.push_back(operation::step_of("set_sync_names", *done, state_of_step, ""));
+        answer_.report.steps.push_back(server::step_of("set_sync_names", *done, state_of_step, ""));
         co_return answer_;
     }
 

@@ -137,7 +137,7 @@ class MembersCommand {
         };
         std::string what = fmt::format("give etcd {} of {} votes", target_.lease.etcd.votes, target_.policy.voters());
         std::string name = "etcd_votes";
-        co_return co_await operation::run_step(answer_.report, request_.progress, name, what, work);
+        co_return co_await server::run_step(answer_.report, request_.progress, name, what, work);
     }
 
     // It holds the membership lock from one change to the next.
@@ -294,8 +294,8 @@ class MembersCommand {
 
         request_.adds->nofailover = true;
         const auto& step = answer_.report.steps.emplace_back(
-            operation::step_of(std::string{pooler_files_step}, "allow the promotion of " + node, StepState::skipped,
-                               fmt::format("{}, which therefore has nofailover = true: {}", problem, remedy)));
+            server::step_of(std::string{pooler_files_step}, "allow the promotion of " + node, StepState::skipped,
+                            fmt::format("{}, which therefore has nofailover = true: {}", problem, remedy)));
         if (request_.progress) request_.progress(step);
         co_return plan_request();
     }
@@ -346,7 +346,7 @@ class MembersCommand {
             };
             std::string name{name_of(step.kind)};
             auto done =
-                co_await operation::run_step(answer_.report, request_.progress, name, description_of(step.kind), work);
+                co_await server::run_step(answer_.report, request_.progress, name, description_of(step.kind), work);
             if (!done) co_return done;
         }
         co_return Result<void>{};

@@ -122,7 +122,8 @@ asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& cha
     auto sql = fmt::format(original_sql, postgres::Session::quote_literal(change.name));
     // A rollback writes these values, so they must come from an authenticated source too.
     const auto found = co_await run_privileged(std::move(sql));
-    if (!found) co_return failed_to(fmt::format("set {} on {}", change.name, server_.called()), found.error());
+    if (!found)
+        co_return operation::failed_to(fmt::format("set {} on {}", change.name, server_.called()), found.error());
     const auto operation = fmt::format("cannot set {} on {}: ", change.name, server_.called());
     if (found->rows.empty())
         co_return fail(ErrorCode::usage, operation + "unrecognized configuration parameter",
@@ -157,10 +158,10 @@ asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& cha
 asio::awaitable<Result<std::string>> NodeSettings::test_start(const std::vector<Parameter>& changes) {
     if (auto ready = co_await admin_.authenticate(); !ready) co_return fail(ready.error());
 
-    node::Fields request{"test_start"};
+    node::Fields request;
     for (const auto& change : changes)
         request.push_back(change.resets ? change.name : change.name + "=" + change.value);
-    const auto reply = co_await admin_.call(std::move(request));
+    const auto reply = co_await admin_.call(postgres::AdminRequest::test_start, std::move(request));
     if (!reply) co_return fail(reply.error());
     co_return reply->empty() ? std::string{} : reply->front();
 }
@@ -179,7 +180,8 @@ asio::awaitable<Result<void>> NodeSettings::apply(const Parameter& change) {
     auto sql = set_statement(change).value();
     const auto written = co_await run_privileged(std::move(sql));
     originals_.at(change.name).changed = written || written.error().code == ErrorCode::timeout;
-    if (!written) co_return failed_to(fmt::format("set {} on {}", change.name, server_.called()), written.error());
+    if (!written)
+        co_return operation::failed_to(fmt::format("set {} on {}", change.name, server_.called()), written.error());
 
     if (auto reloaded = co_await reload(); !reloaded) co_return reloaded;
     auto login = co_await test_logins();
@@ -199,7 +201,7 @@ asio::awaitable<Result<void>> NodeSettings::undo(const std::vector<Parameter>& c
             if (written) (void)co_await reload();
         }
         const auto restored = co_await run_privileged(original.restore_file);
-        if (!restored) co_return failed_to("restore the settings of " + server_.called(), restored.error());
+        if (!restored) co_return operation::failed_to("restore the settings of " + server_.called(), restored.error());
         if (auto reloaded = co_await reload(); !reloaded) co_return reloaded;
         original.changed = false;
     }

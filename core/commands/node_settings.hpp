@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "commands/admin_client.hpp"
 #include "commands/commands.hpp"
 #include "commands/parameter.hpp"
+#include "operation/admin_client.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::commands {
@@ -23,7 +23,7 @@ class NodeSettings {
 
     // Opens a session with the node's agent if pgcm's role may not make these changes itself.
     asio::awaitable<Result<void>> check_privileges(const std::vector<Parameter>& changes);
-    AdminClient& admin() { return admin_; }
+    operation::AdminClient& admin() { return admin_; }
     // Checks that these changes can take effect, and records how to undo them. Changes nothing.
     asio::awaitable<Result<void>> prepare(const std::vector<Parameter>& changes);
     // After prepare(): the server reads one of these changes at its start, and could fail then.
@@ -59,7 +59,7 @@ class NodeSettings {
     postgres::Resolver& resolver_;
     milliseconds timeout_;
     server::ServerConnection server_;
-    AdminClient admin_;
+    operation::AdminClient admin_;
     bool uses_agent_ = false;
     bool affects_start_ = false;
     postgres::Conninfo remote_;               // as the other hosts connect

@@ -63,7 +63,7 @@ class PauseCommand {
   private:
     void tell(StepState state, std::string what, std::string detail) {
         if (state == StepState::done) note(what + "; " + detail);
-        answer_.report.steps.push_back(operation::step_of(answer_.action, std::move(what), state, std::move(detail)));
+        answer_.report.steps.push_back(server::step_of(answer_.action, std::move(what), state, std::move(detail)));
     }
 
     // Into the journal of this host's agent, where there is one: the setting does not tell who took it out.

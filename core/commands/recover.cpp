@@ -4,7 +4,6 @@
 
 #include <list>
 
-#include "commands/admin_client.hpp"
 #include "commands/cluster_wait.hpp"
 #include "commands/commands.hpp"
 #include "commands/recovery_plan.hpp"
@@ -18,6 +17,7 @@
 #include "node/local_node.hpp"
 #include "node/recovery.hpp"
 #include "node/state_store.hpp"
+#include "operation/admin_client.hpp"
 #include "operation/agent_hold.hpp"
 #include "os/blocking.hpp"
 #include "os/lock.hpp"
@@ -91,7 +91,7 @@ class RecoverCommand {
     }
 
     Task step(const char* name, const char* what, Task (RecoverCommand::*work)()) {
-        return operation::run_step(report_, request_.progress, name, what, [this, work] { return (this->*work)(); });
+        return server::run_step(report_, request_.progress, name, what, [this, work] { return (this->*work)(); });
     }
 
     State agent_state() const { return node::load_state(config_.state_dir, boot_id()).state; }
@@ -117,7 +117,7 @@ class RecoverCommand {
             if (plan || !is_transient(plan.error().obstacle) || clock_.now() >= deadline) co_return plan;
             const auto cause = recovery_error(plan.error(), view_).what;
             if (request_.progress)
-                request_.progress(operation::step_of("check", "wait and retry", StepState::running, cause));
+                request_.progress(server::step_of("check", "wait and retry", StepState::running, cause));
             co_await server::pause_for(1s);
 
             // The agent may have stored a newer membership.
@@ -166,11 +166,11 @@ class RecoverCommand {
 
     Task promote() {
         if (view_.local_node()->role == Role::primary) co_return Result<void>{};
-        node::Hooks hooks(
-            io_.get_executor(), config_, clock_, [this](node::Level level, const std::string& text, const Facts&) {
-                if (level == node::Level::error && request_.progress)
-                    request_.progress(operation::step_of("hook", "a hook failed", StepState::skipped, text));
-            });
+        node::Hooks hooks(io_.get_executor(), config_, clock_,
+                          [this](node::Level level, const std::string& text, const Facts&) {
+                              if (level == node::Level::error && request_.progress)
+                                  request_.progress(server::step_of("hook", "a hook failed", StepState::skipped, text));
+                          });
         if (!hooks.permits(clock_.now())) {
             const auto veto = co_await hooks.ask();
             if (veto)
@@ -214,7 +214,7 @@ class RecoverCommand {
         postgres::Resolver resolver;
         node::LocalSuperuser superuser{co_await asio::this_coro::executor, config_, resolver};
         const auto stored = co_await superuser.query(std::move(sql));
-        if (!stored) co_return failed_to("store the addresses of the lost hosts", stored.error());
+        if (!stored) co_return operation::failed_to("store the addresses of the lost hosts", stored.error());
         co_return Result<void>{};
     }
 

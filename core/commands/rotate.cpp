@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <list>
 
-#include "commands/admin_client.hpp"
+#include "commands/commands.hpp"
 #include "failover/membership/change_checks.hpp"
 #include "model/agent_status.hpp"
 #include "monitor/observer.hpp"
 #include "node/admin/key.hpp"
 #include "node/cipher.hpp"
 #include "node/rotation.hpp"
+#include "operation/admin_client.hpp"
 #include "operation/preconditions.hpp"
 #include "os/blocking.hpp"
 #include "postgres/password.hpp"
@@ -41,7 +42,7 @@ class RotateCommand {
         co_await observer_.look(false);
         auto done = find_nodes(observer_.view());
         if (done) done = co_await connect();
-        if (done) done = co_await order_all("rotation_check");
+        if (done) done = co_await order_all(postgres::AdminRequest::rotation_check);
         if (done) done = co_await choose_secrets();
         if (done && request_.agree && !request_.dry_run) done = request_.agree(plan_text());
         if (done) done = co_await connect();  // the agents do not wait long for the operator's answer
@@ -56,10 +57,10 @@ class RotateCommand {
     }
 
   private:
-    AdminClient& primary() { return agents_.front(); }
+    operation::AdminClient& primary() { return agents_.front(); }
 
-    static auto failed_on(const AdminClient& client, const Error& error) {
-        return failed_to("rotate the secrets on " + client.node().str(), error);
+    static auto failed_on(const operation::AdminClient& client, const Error& error) {
+        return operation::failed_to("rotate the secrets on " + client.node().str(), error);
     }
 
     Result<void> find_nodes(const View& view) {
@@ -79,11 +80,11 @@ class RotateCommand {
         return {};
     }
 
-    asio::awaitable<Result<void>> connect() { return connect_all(agents_, "rotate the secrets"); }
+    asio::awaitable<Result<void>> connect() { return operation::connect_all(agents_, "rotate the secrets"); }
 
-    asio::awaitable<Result<void>> order_all(const char* operation) {
+    asio::awaitable<Result<void>> order_all(postgres::AdminRequest request) {
         for (auto& client : agents_)
-            if (auto done = co_await client.order(operation); !done) co_return failed_on(client, done.error());
+            if (auto done = co_await client.order(request); !done) co_return failed_on(client, done.error());
         co_return Result<void>{};
     }
 
@@ -141,7 +142,7 @@ class RotateCommand {
             if (!sql) co_return fail(sql.error());
             if (auto stored = co_await run_on_primary(*sql); !stored) co_return stored;
         }
-        co_return co_await order_all("rotation_prepare");
+        co_return co_await order_all(postgres::AdminRequest::rotation_prepare);
     }
 
     // One transaction. An invitation holds the previous secrets.
@@ -163,11 +164,11 @@ class RotateCommand {
     }
 
     asio::awaitable<Result<void>> finish() {
-        operation::StepRunner step{report_, request_.progress, "switch", "make the agents use the new secrets"};
+        server::StepRunner step{report_, request_.progress, "switch", "make the agents use the new secrets"};
         if (!step.begin()) co_return Result<void>{};
 
         // An agent that misses this order switches by itself.
-        for (auto& client : agents_) (void)co_await client.order("rotation_follow");
+        for (auto& client : agents_) (void)co_await client.order(postgres::AdminRequest::rotation_follow);
         auto done = co_await ask_for_stragglers();
         for (const auto deadline = clock_.now() + rotation_settle_timeout;
              done && expects_progress() && clock_.now() < deadline;) {
@@ -177,13 +178,13 @@ class RotateCommand {
         if (!stragglers_.empty())
             co_return step.end(done, "the agents keep the previous ones for now: " + stragglers_text());
 
-        for (auto& client : agents_) (void)co_await client.order("rotation_follow");
+        for (auto& client : agents_) (void)co_await client.order(postgres::AdminRequest::rotation_follow);
         co_return step.end(done, "nobody accepts the previous ones");
     }
 
     asio::awaitable<Result<void>> ask_for_stragglers() {
-        node::Fields request(1, "rotation_follow");
-        const auto fields = co_await primary().call(std::move(request));
+        node::Fields request;
+        const auto fields = co_await primary().call(postgres::AdminRequest::rotation_follow, std::move(request));
         if (!fields) co_return failed_on(primary(), fields.error());
         stragglers_.clear();
         for (std::size_t i = 0; i + 1 < fields->size(); i += 2) stragglers_[fields->at(i)] = fields->at(i + 1);
@@ -191,7 +192,7 @@ class RotateCommand {
     }
 
     bool expects_progress() const {
-        return std::ranges::any_of(agents_, [&](const AdminClient& client) {
+        return std::ranges::any_of(agents_, [&](const operation::AdminClient& client) {
             return stragglers_.contains(client.node().str()) && config_.find(client.node())->delay == 0ms;
         });
     }
@@ -204,7 +205,7 @@ class RotateCommand {
 
     template <class Work>
     asio::awaitable<Result<void>> step(std::string name, std::string what, Work work) {
-        return operation::run_step(report_, request_.progress, std::move(name), std::move(what), std::move(work));
+        return server::run_step(report_, request_.progress, std::move(name), std::move(what), std::move(work));
     }
 
     const config::Config& config_;
@@ -214,7 +215,7 @@ class RotateCommand {
     SystemClock clock_;
     monitor::Observer observer_;
     OperationReport report_;
-    std::list<AdminClient> agents_;  // the primary's is the first
+    std::list<operation::AdminClient> agents_;  // the primary's is the first
     std::string unavailable_;
     node::Secrets next_;
     bool is_stored_ = false;

@@ -9,11 +9,11 @@
 #include "commands/cluster_wait.hpp"
 #include "commands/deferred_settings.hpp"
 #include "commands/node_settings.hpp"
-#include "commands/planned/follow.hpp"
 #include "commands/planned/plans.hpp"
 #include "commands/restart.hpp"
 #include "monitor/observer.hpp"
 #include "node/admin/key.hpp"
+#include "operation/follow.hpp"
 #include "operation/preconditions.hpp"
 #include "os/blocking.hpp"
 
@@ -127,15 +127,16 @@ class SettingsCommand {
         const auto& primary = result_.nodes.front();
         bool defers = !unavailable_.empty();
         if (!defers && node::read_admin_key(config_.state_dir)) {
-            server::ServerConnection tables(io_.get_executor(), observer_.resolver(), schema_conninfo(config_, primary),
-                                            primary.str(), config_.command_timeout);
+            server::ServerConnection tables(io_.get_executor(), observer_.resolver(),
+                                            operation::schema_conninfo(config_, primary), primary.str(),
+                                            config_.command_timeout);
             defers = co_await were_deferred(tables, changes);
         }
         if (!defers) co_return Result<void>{};
 
         defer_sql_ = defer_sql(unavailable_, changes);
         const auto ready = co_await at(primary).admin().authenticate();
-        if (!ready) co_return failed_to("store the changes on " + primary.str(), ready.error());
+        if (!ready) co_return operation::failed_to("store the changes on " + primary.str(), ready.error());
         co_return ready;
     }
 
@@ -147,8 +148,7 @@ class SettingsCommand {
     void warn_of_data_loss(const std::vector<Parameter>& changes) {
         for (const auto& change : changes)
             if (weakens_durability(change))
-                report(
-                    operation::step_of("durability", "keep acknowledged commits safe", StepState::skipped,
+                report(server::step_of("durability", "keep acknowledged commits safe", StepState::skipped,
                                        fmt::format("with {} = {}, a failover or a crash can lose acknowledged commits",
                                                    change.name, change.value)));
     }
@@ -176,8 +176,8 @@ class SettingsCommand {
                     "correct the value, or install the missing file on every node");
 
             const auto tested = request_.dry_run ? StepState::planned : StepState::done;
-            report(operation::step_of("test_start", "test that the server of " + node.str() + " would start",
-                                      error ? tested : StepState::skipped, error ? "" : error.error().what));
+            report(server::step_of("test_start", "test that the server of " + node.str() + " would start",
+                                   error ? tested : StepState::skipped, error ? "" : error.error().what));
         }
         co_return Result<void>{};
     }
@@ -199,7 +199,7 @@ class SettingsCommand {
         const auto serving = primaries(view, cluster_system(view));
         const auto primary = serving.size() == 1 ? serving.front()->node : result_.nodes.front();
         const auto stored = co_await at(primary).admin().query(defer_sql_);
-        if (!stored) co_return failed_to("store the changes on " + primary.str(), stored.error());
+        if (!stored) co_return operation::failed_to("store the changes on " + primary.str(), stored.error());
         co_return Result<void>{};
     }
 
@@ -390,7 +390,7 @@ class SettingsCommand {
         auto& steps = result_.report.steps;
         if (request_.dry_run) {
             steps.push_back(
-                operation::step_of("restart", "restart the other servers in turn, if needed", StepState::planned, ""));
+                server::step_of("restart", "restart the other servers in turn, if needed", StepState::planned, ""));
             if (request_.progress) request_.progress(steps.back());
             return {};
         }
@@ -398,7 +398,7 @@ class SettingsCommand {
         operation::BlockingCluster cluster{config_};
         const auto done =
             plan_rolling_restart(cluster, true).and_then([&](const operation::PlannedOperation& operation) {
-                return run_operation(cluster, operation, {request_.progress, 0ms, cancels_on_signal});
+                return operation::run_operation(cluster, operation, {request_.progress, 0ms, cancels_on_signal});
             });
         if (!done) return fail(done.error());
         std::ranges::copy(done->report().steps, std::back_inserter(steps));
@@ -461,8 +461,7 @@ class SettingsCommand {
 
     template <class Work>
     asio::awaitable<Result<void>> step(std::string name, std::string what, Work work) {
-        return operation::run_step(result_.report, request_.progress, std::move(name), std::move(what),
-                                   std::move(work));
+        return server::run_step(result_.report, request_.progress, std::move(name), std::move(what), std::move(work));
     }
 
     const config::Config& config_;

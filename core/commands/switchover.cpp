@@ -76,7 +76,7 @@ class SwitchoverCommand {
     void note_manual_work() {
         const auto leave = [&](const Alert& alert) {
             const auto what = "transfer replication slots to " + to_.str();
-            answer_.report.steps.push_back(operation::step_of("slots", what, StepState::skipped, output::words(alert)));
+            answer_.report.steps.push_back(server::step_of("slots", what, StepState::skipped, output::words(alert)));
         };
         if (const auto alert = failover::assess_logical_slots(answer_.view, to_)) leave(*alert);
         const auto is_on_target = [&](const Alert& alert) {
@@ -87,8 +87,8 @@ class SwitchoverCommand {
         for (const auto& alert : failover::assess(answer_.view, config_.policy)) {
             if (alert.code == AlertCode::slot_retains_wal && !is_on_target(alert)) leave(alert);
             if (alert.code == AlertCode::hba_differs && alert.node == to_)
-                answer_.report.steps.push_back(operation::step_of("pg_hba", "copy pg_hba.conf to " + to_.str(),
-                                                                  StepState::skipped, output::words(alert)));
+                answer_.report.steps.push_back(server::step_of("pg_hba", "copy pg_hba.conf to " + to_.str(),
+                                                               StepState::skipped, output::words(alert)));
         }
     }
 
@@ -153,8 +153,8 @@ class SwitchoverCommand {
         phase_began_ = clock_.now();
         return step_.emplace(answer_.report, options_.progress, phase.name, phase.what).begin();
     }
-    void next(std::string detail) {
-        (void)step_->end({}, std::move(detail));
+    void next(const std::string& detail) {
+        (void)step_->end({}, detail);
         if (++phase_ < phases().size()) begin_phase();
     }
     Error ended(Error error) { return step_->end(fail(std::move(error))).error(); }
@@ -367,7 +367,7 @@ class SwitchoverCommand {
     NodeName from_, to_;
     SwitchoverRequest request_;
     std::size_t phase_ = 0;
-    std::optional<operation::StepRunner> step_;  // of that phase
+    std::optional<server::StepRunner> step_;  // of that phase
     milliseconds patience_ = shortest_patience;
     BootTime phase_began_{}, looked_at_{};
     BootTime last_write_{};  // when the old primary was last known to accept writes

@@ -1,7 +1,8 @@
 #include "commands/timeline.hpp"
 
-#include "commands/admin_client.hpp"
+#include "commands/commands.hpp"
 #include "node/journal_timeline.hpp"
+#include "operation/admin_client.hpp"
 #include "operation/blocking_cluster.hpp"
 
 namespace pgcm::commands {
@@ -13,10 +14,10 @@ asio::awaitable<Result<node::Fields>> request_timeline(operation::BlockingCluste
     if (!has_session(node, agent_session(node.node))) co_return fail("its agent is not running");
     if (cluster.config().policy.members == Edition{}) co_return fail("the cluster was not set up by `pgcm init`");
 
-    AdminClient client{cluster.executor(), cluster.resolver(), cluster.config(), node.node};
+    operation::AdminClient client{cluster.executor(), cluster.resolver(), cluster.config(), node.node};
     if (auto ready = co_await client.authenticate(); !ready) co_return fail(ready.error());
-    node::Fields request{"timeline", since ? format_time(*since) : ""};
-    co_return co_await client.call(std::move(request));
+    node::Fields request{since ? format_time(*since) : ""};
+    co_return co_await client.call(postgres::AdminRequest::timeline, std::move(request));
 }
 
 asio::awaitable<void> add_timeline(operation::BlockingCluster& cluster, const Observation& node,

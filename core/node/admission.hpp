@@ -1,5 +1,5 @@
 #pragma once
-// Which hosts a server must admit, according to the membership and the tables of bootstrap/schema.sql.
+// Which hosts a server must admit, according to the membership and the tables of node/schema.sql.
 #include "config/config.hpp"
 #include "node/hba_block.hpp"
 #include "postgres/session.hpp"

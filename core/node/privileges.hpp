@@ -2,6 +2,7 @@
 // The comment on the schema pgcm names the release that has last updated the grants and that schema.
 #include <string>
 
+#include "model/error.hpp"
 #include "model/version.hpp"
 
 namespace pgcm::node {
@@ -16,5 +17,10 @@ inline std::string privileges_are_outdated_sql() {
         '^pgcm (\d{1,6}\.\d{1,6}\.\d{1,6})$'), '.')::int[], '{}') < string_to_array(')" +
            std::string{release_version()} + "', '.')::int[]";
 }
+
+struct HostServer;
+// Creates the missing roles, grants and tables, and records the release. Sets no password. For a primary on which
+// find_superuser() has succeeded.
+Result<void> update_privileges(const HostServer& server);
 
 }  // namespace pgcm::node

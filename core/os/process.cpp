@@ -4,6 +4,7 @@
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
+#include "os/host.hpp"
 
 namespace pgcm {
 namespace {
@@ -64,6 +65,27 @@ Error to_error(const Outcome& outcome, const Invocation& invocation) {
                 {}};
     }
     return {ErrorCode::failed, fmt::format("{} {}{}", program, end_of(outcome.exit_status, outcome.signal), tail), {}};
+}
+
+Invocation program(std::vector<std::string> words, const std::string& run_as) {
+    Invocation invocation;
+    invocation.argv = std::move(words);
+    invocation.run_as = is_superuser() ? run_as : "";
+    invocation.timeout = std::chrono::minutes{10};
+    invocation.c_locale = true;
+    return invocation;
+}
+
+Result<std::string> output_of(const Invocation& invocation) {
+    const auto ended = wait_for(invocation);
+    if (!ended) return fail(ended.error());
+    if (!ended->ok()) return fail(to_error(*ended, invocation));
+    return ended->output;
+}
+
+Result<void> run_program(const Invocation& invocation) {
+    if (const auto output = output_of(invocation); !output) return fail(output.error());
+    return {};
 }
 
 }  // namespace pgcm

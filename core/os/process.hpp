@@ -44,6 +44,12 @@ std::string signal_name(int signal);
 // An outcome that is not ok() as an Error: "pg_rewind failed: its last words"; timeout when timed_out.
 Error to_error(const Outcome& outcome, const Invocation& invocation);
 
+// With messages in English, and ten minutes of time. `run_as` applies only when pgcm runs as root.
+Invocation program(std::vector<std::string> words, const std::string& run_as = {});
+// These block. Error: the program's last message.
+Result<std::string> output_of(const Invocation& invocation);
+Result<void> run_program(const Invocation& invocation);
+
 // A program that runs on beside pgcm, also after this object or pgcm has gone.
 class Launched {
   public:

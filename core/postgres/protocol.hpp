@@ -40,4 +40,21 @@ inline constexpr std::string_view serving_session = "pgcm-upgrade-serving";
 // The same, on the keeper's server: that node is to start its old copy.
 inline constexpr std::string_view old_copy_session = "pgcm-upgrade-old-copy";
 
+// What a command asks of an agent on the admin channel. It sends the name.
+enum class AdminRequest {
+    hello,
+    query,
+    test_logins,
+    test_start,
+    timeline,
+    upgrade,  // an order of operation/orders.hpp, also for backups and restores
+    hba_catch_up,
+    hba_try,
+    hba_confirm,
+    hba_roll_back,
+    rotation_check,
+    rotation_prepare,
+    rotation_follow,
+};
+
 }  // namespace pgcm::postgres

@@ -16,12 +16,11 @@ OperationRunner::OperationRunner(Site& site, std::string operation, std::optiona
     if (file_->started == WallTime{}) file_->started = site.server.data().clock().wall();
 }
 
-void OperationRunner::tell() const {
-    if (site_.progress) site_.progress(current_);
+StepRunner OperationRunner::new_step(std::string name, std::string what) {
+    return {report_, site_.progress, std::move(name), std::move(what), site_.server.data().clock()};
 }
 
 Detail OperationRunner::perform(const PlannedStep& step) {
-    if (dry_run()) co_return "";
     if (file_ && (log_ == Log::each_step || file_->step.empty())) {
         // On disk before the step begins, or the step does not begin.
         file_->step = step.name;
@@ -32,18 +31,12 @@ Detail OperationRunner::perform(const PlannedStep& step) {
 }
 
 Done OperationRunner::take(PlannedStep step, bool may_fail) {
-    const auto& clock = site_.server.data().clock();
-    const auto began = clock.now();
-    current_ = {step.name, step.what, StepState::running, milliseconds{0}, "", {}, {}};
-    if (!dry_run()) tell();
+    if (!current_.emplace(new_step(step.name, step.what)).begin()) co_return Result<void>{};
     auto result = co_await perform(step);
-    current_.took = to_ms(clock.now() - began);
-    current_.state = result ? good() : may_fail ? StepState::skipped : StepState::failed;
-    current_.detail = result ? *result : without_secrets(result.error().what);
-    tell();
-    report_.steps.push_back(current_);
-    if (result) co_return Result<void>{};
+    if (result) co_return current_->end({}, *result);
+
     auto error = std::move(result.error());
+    current_->end_as(may_fail ? StepState::skipped : StepState::failed, without_secrets(error.what));
     if (may_fail && error.code != ErrorCode::interrupted) co_return Result<void>{};
     error.what = fmt::format("{}: {}", step.what, without_secrets(error.what));
     co_return fail(std::move(error));
@@ -61,24 +54,13 @@ Done OperationRunner::run(Steps steps) {
     co_return Result<void>{};
 }
 
-void OperationRunner::copied(std::uint64_t done_bytes, std::uint64_t total_bytes) {
-    current_.done_bytes = done_bytes;
-    current_.total_bytes = total_bytes;
-    tell();
+void OperationRunner::skip(std::string name, std::string what, const std::string& why) {
+    new_step(std::move(name), std::move(what)).end_as(StepState::skipped, without_secrets(why));
 }
 
-void OperationRunner::add(std::string name, std::string what, StepState state, std::string detail) {
-    current_ = {std::move(name), std::move(what), state, milliseconds{0}, without_secrets(detail), {}, {}};
-    tell();
-    report_.steps.push_back(current_);
-}
-
-void OperationRunner::skip(std::string name, std::string what, std::string why) {
-    add(std::move(name), std::move(what), StepState::skipped, std::move(why));
-}
-
-void OperationRunner::found(std::string name, std::string what, std::string detail) {
-    add(std::move(name), std::move(what), good(), std::move(detail));
+void OperationRunner::found(std::string name, std::string what, const std::string& detail) {
+    new_step(std::move(name), std::move(what))
+        .end_as(dry_run() ? StepState::planned : StepState::done, without_secrets(detail));
 }
 
 asio::awaitable<Result<OperationReport>> OperationRunner::finish(Result<void> done) {

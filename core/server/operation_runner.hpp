@@ -1,7 +1,8 @@
 #pragma once
-// The steps of one operation: told, timed and, unless it is a dry run, done.
+// Runs the steps of an action on a node with a StepRunner, and records each in operation.json first.
 
 #include "server/operations.hpp"
+#include "server/steps.hpp"
 
 namespace pgcm::server {
 
@@ -47,12 +48,14 @@ class OperationRunner {
     // One step after the other, until one fails.
     Done run(Steps steps);
     // Something that will not be done, and why; or was found done already.
-    void skip(std::string name, std::string what, std::string why);
+    void skip(std::string name, std::string what, const std::string& why);
     // What was found out before anything is touched; stands in the report as a step.
-    void found(std::string name, std::string what, std::string detail);
+    void found(std::string name, std::string what, const std::string& detail);
     // Called by a step that copies: how far it is.
-    void copied(std::uint64_t done_bytes, std::uint64_t total_bytes);
-    std::uint64_t total_bytes() const { return current_.total_bytes.value_or(0); }
+    void copied(std::uint64_t done_bytes, std::uint64_t total_bytes) {
+        current_.value().copied(done_bytes, total_bytes);
+    }
+    std::uint64_t total_bytes() const { return current_.value().step().total_bytes.value_or(0); }
 
     // What the operation returns: its report, or the error that ended it.
     asio::awaitable<Result<OperationReport>> finish(Result<void> done);
@@ -62,15 +65,13 @@ class OperationRunner {
   private:
     Done take(PlannedStep step, bool may_fail);
     Detail perform(const PlannedStep& step);
-    StepState good() const { return dry_run() ? StepState::planned : StepState::done; }
-    void tell() const;
-    void add(std::string name, std::string what, StepState state, std::string detail);
+    StepRunner new_step(std::string name, std::string what);
 
     Site& site_;
     OperationReport report_;
     std::optional<OperationFile> file_;
     Log log_;
-    Step current_;
+    std::optional<StepRunner> current_;
 };
 
 }  // namespace pgcm::server

@@ -7,11 +7,11 @@
 #include <boost/algorithm/string/trim.hpp>
 #include <filesystem>
 
-#include "bootstrap/programs.hpp"
 #include "os/file_access.hpp"
 #include "os/files.hpp"
 #include "os/process.hpp"
 #include "server/data_directory/used_places.hpp"
+#include "server/programs.hpp"
 #include "upgrade/access.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/programs.hpp"
@@ -111,7 +111,7 @@ class CarryOver {
 
     // postgresql.auto.conf is read only after the other files have passed, so this takes several rounds.
     Result<std::vector<std::string>> drop_unknown_parameters() const {
-        auto invocation = bootstrap::program({to_.paths.bin_dir + "/postgres", "-C", "port", "-D", to_.paths.data_dir});
+        auto invocation = program({to_.paths.bin_dir + "/postgres", "-C", "port", "-D", to_.paths.data_dir});
         if (!to_.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + to_.paths.config_file);
 
         for (std::vector<std::string> dropped;;) {

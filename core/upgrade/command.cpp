@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "commands/planned/follow.hpp"
 #include "failover/sync_names.hpp"
 #include "node/pooler/pause.hpp"
+#include "operation/follow.hpp"
 #include "os/effective_user.hpp"
 #include "output/units.hpp"
 #include "upgrade/method.hpp"
@@ -74,14 +74,14 @@ class UpgradeCommand {
         for (const auto& node : nodes_) {
             const auto began = cluster_.clock().now();
             const auto what = fmt::format("check {} for PostgreSQL {}", node.str(), target.version);
-            report(operation::step_of("check", what, StepState::running, ""));
+            report(server::step_of("check", what, StepState::running, ""));
             const auto answer = agents_.send(
                 node, Order::check,
                 {{"target", target}, {"survey", *survey}, {"primary", node == primary_}, {"chooses_methods", true}});
             if (!answer) return fail(answer.error());
             const auto& checked = result.nodes.emplace_back(answer->get<NodeCheck>());
-            report(operation::step_of("check", what, checked.problems.empty() ? StepState::done : StepState::failed, "",
-                                      to_ms(cluster_.clock().now() - began)));
+            report(server::step_of("check", what, checked.problems.empty() ? StepState::done : StepState::failed, "",
+                                   to_ms(cluster_.clock().now() - began)));
         }
         result.keeper = choose_methods(result.nodes, config().policy, options_.may_link);
         estimate_downtime(result, survey->get<Survey>(), config().policy);
@@ -274,8 +274,8 @@ class UpgradeCommand {
         const auto begun = agents_.send(primary_, Order::begin, begin_arguments(operation, primary_, target));
         agents_.close(primary_);
         if (!begun) return fail(begun.error());
-        return commands::follow_operation(cluster_, operation.id, {options_.progress, upgrade_patience})
-            .and_then(commands::outcome_of);
+        return operation::follow_operation(cluster_, operation.id, {options_.progress, upgrade_patience})
+            .and_then(operation::outcome_of);
     }
 
     Result<UpgradeRecord> running_record() const {
@@ -319,7 +319,7 @@ class UpgradeCommand {
 
         if (auto written = write_request(config().state_dir, LocalRequest::rollback); !written)
             return fail(written.error());
-        auto ended = commands::follow_operation(cluster_, record->operation.id, {options_.progress, upgrade_patience});
+        auto ended = operation::follow_operation(cluster_, record->operation.id, {options_.progress, upgrade_patience});
         if (ended && ended->state == operation::OperationState::done)
             return fail("the upgrade was complete before the rollback began", "pgcm upgrade --rollback");
         return ended.map([&](PlannedOperation returned) {

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "bootstrap/programs.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/control_data.hpp"
+#include "server/programs.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -70,7 +70,7 @@ Result<Copy> new_copy_of(const Copy& old_copy, const Target& target) {
         return path_for_version(path, old_copy.version, target.version);
     };
     const auto preferred = target.bin_dir.empty() ? moved(old_copy.paths.bin_dir) : target.bin_dir;
-    const auto found = bootstrap::find_installation(std::to_string(target.version), preferred);
+    const auto found = server::find_installation(std::to_string(target.version), preferred);
     if (!found || (!target.bin_dir.empty() && found->bin_dir != without_trailing_slash(target.bin_dir)))
         return fail(
             ErrorCode::refused,

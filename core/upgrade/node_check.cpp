@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "bootstrap/sql.hpp"
+#include "node/sql.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
 #include "server/data_directory/used_places.hpp"
@@ -163,8 +163,8 @@ class NodeChecker {
         return check_bootstrap_login(*server, survey_.superuser);
     }
 
-    Result<void> check_archive(const bootstrap::HostServer& server) {
-        const auto commands = bootstrap::query_as_superuser(server, R"(
+    Result<void> check_archive(const node::HostServer& server) {
+        const auto commands = node::query_as_superuser(server, R"(
 SELECT name, setting FROM pg_settings WHERE setting NOT IN ('', '(disabled)', 'true') AND (name = 'restore_command'
     OR name IN ('archive_command', 'archive_library') AND current_setting('archive_mode') <> 'off'))");
         if (!commands) return fail(commands.error());
@@ -192,8 +192,8 @@ SELECT name, setting FROM pg_settings WHERE setting NOT IN ('', '(disabled)', 't
     }
 
     // A tool such as pgBackRest keeps the versions apart by itself, so an unchanged command may be right.
-    Result<void> check_same_archive(const bootstrap::HostServer& server, const std::vector<std::string>& names) {
-        const auto plain = bootstrap::query_as_superuser(
+    Result<void> check_same_archive(const node::HostServer& server, const std::vector<std::string>& names) {
+        const auto plain = node::query_as_superuser(
             server,
             fmt::format("SELECT FROM pg_settings WHERE name IN ('{}') AND setting ~ '/%f'", fmt::join(names, "', '")));
         if (!plain) return fail(plain.error());

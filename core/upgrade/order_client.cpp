@@ -16,7 +16,7 @@ OrderClient::OrderClient(operation::BlockingCluster& cluster) : cluster_(cluster
     config_.command_timeout *= 10;
 }
 
-commands::AdminClient& OrderClient::client_of(const NodeName& node) {
+operation::AdminClient& OrderClient::client_of(const NodeName& node) {
     return clients_.try_emplace(node, cluster_.executor(), cluster_.resolver(), config_, node).first->second;
 }
 
@@ -36,7 +36,7 @@ Result<nlohmann::json> OrderClient::send(const NodeName& node, const nlohmann::j
     auto& client = client_of(node);
     const auto text = order.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
     const auto answer = cluster_.run(client.authenticate()).and_then([&] {
-        return cluster_.run(client.call({"upgrade", text}));
+        return cluster_.run(client.call(postgres::AdminRequest::upgrade, {text}));
     });
     if (!answer) return fail(on_node(node, answer.error()));
 

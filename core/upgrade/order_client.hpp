@@ -2,7 +2,7 @@
 // Sends the orders of an upgrade to the agents, with this host's admin key.
 #include <nlohmann/json.hpp>
 
-#include "commands/admin_client.hpp"
+#include "operation/admin_client.hpp"
 #include "operation/blocking_cluster.hpp"
 #include "upgrade/workers.hpp"
 
@@ -22,11 +22,11 @@ class OrderClient {
     Result<nlohmann::json> send(const NodeName& node, const nlohmann::json& order);
 
   private:
-    commands::AdminClient& client_of(const NodeName& node);
+    operation::AdminClient& client_of(const NodeName& node);
 
     operation::BlockingCluster& cluster_;
     config::Config config_;
-    std::map<NodeName, commands::AdminClient> clients_;
+    std::map<NodeName, operation::AdminClient> clients_;
 };
 
 // For Order::begin and Order::hold.

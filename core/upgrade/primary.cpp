@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "bootstrap/sql.hpp"
 #include "config/members.hpp"
 #include "node/local_node.hpp"
+#include "node/sql.hpp"
 #include "operation/held_primary.hpp"
 #include "postgres/protocol.hpp"
 #include "postgres/role_settings.hpp"
@@ -91,9 +91,9 @@ Result<void> HeldPrimary::adapt_catalog(const Copy& copy) {
     const auto& config = host_.config();
     // Newer versions need more grants.
     if (&copy == &host_.record().new_copy) {
-        const auto variable = config.dbname == "pgcm" ? "" : "\\set dbname " + bootstrap::literal(config.dbname) + "\n";
-        auto granted = running_server(copy).and_then([&](const bootstrap::HostServer& server) {
-            return bootstrap::run_psql_script(server, variable + std::string{bootstrap::roles_sql});
+        const auto variable = config.dbname == "pgcm" ? "" : "\\set dbname " + node::literal(config.dbname) + "\n";
+        auto granted = running_server(copy).and_then([&](const node::HostServer& server) {
+            return node::run_psql_script(server, variable + std::string{node::roles_sql});
         });
         if (!granted) return granted;
     }

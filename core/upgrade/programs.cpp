@@ -5,13 +5,11 @@
 
 #include <boost/algorithm/string/trim.hpp>
 #include <filesystem>
-#include <thread>
 
-#include "bootstrap/programs.hpp"
 #include "os/process.hpp"
 #include "output/units.hpp"
-#include "postgres/libpq_variables.hpp"
 #include "server/data_directory/own_files.hpp"
+#include "server/programs.hpp"
 #include "upgrade/access.hpp"
 
 namespace pgcm::upgrade {
@@ -53,9 +51,9 @@ Result<void> pg_upgrade(const Copy& from, const Copy& to, const std::string& wor
                                        "--old-datadir=" + from.paths.data_dir, "--new-datadir=" + to.paths.data_dir,
                                        "--old-options=" + output::joined(old_options, shell_quoted, " "),
                                        "--new-options=" + output::joined(new_options, shell_quoted, " "),
-                                       "--socketdir=" + work_dir, "--jobs=" + job_count()});
+                                       "--socketdir=" + work_dir, "--jobs=" + server::job_count()});
 
-    auto invocation = server_program(to, "pg_upgrade", arguments);
+    auto invocation = server::installed_program(to.paths.bin_dir, "pg_upgrade", arguments);
     // The sessions of both versions get these options, and the new one has only the old one's triggers.
     invocation.environment.emplace_back("PGOPTIONS", without_event_triggers(from));
     invocation.argv = shell_command_in(work_dir, "exec " + output::joined(invocation.argv, shell_quoted, " "));
@@ -71,22 +69,11 @@ Result<void> pg_upgrade(const Copy& from, const Copy& to, const std::string& wor
 
 }  // namespace
 
-Invocation server_program(const Copy& copy, const std::string& name, const std::vector<std::string>& arguments) {
-    auto invocation = bootstrap::program({copy.paths.bin_dir + "/" + name});
-    invocation.argv.insert(invocation.argv.end(), arguments.begin(), arguments.end());
-    for (const auto& variable : postgres::all_libpq_variables()) invocation.environment.emplace_back(variable, "");
-    invocation.environment.emplace_back("PGDATA", "");
-    return invocation;
-}
-
-std::string job_count() {
-    return std::to_string(std::clamp(std::thread::hardware_concurrency(), 1U, 8U));
-}
-
 Result<std::string> configured_value(const Copy& copy, const std::string& name) {
-    auto invocation = server_program(copy, "postgres", {"-C", name, "-D", copy.paths.data_dir});
+    auto invocation =
+        server::installed_program(copy.paths.bin_dir, "postgres", {"-C", name, "-D", copy.paths.data_dir});
     if (!copy.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + copy.paths.config_file);
-    return bootstrap::output_of(invocation).map([](const std::string& text) { return boost::trim_copy(text); });
+    return output_of(invocation).map([](const std::string& text) { return boost::trim_copy(text); });
 }
 
 Result<void> prepare_work_dir(const std::string& work_dir) {
@@ -124,7 +111,8 @@ Result<void> allow_binary_upgrade(const Copy& copy) {
 
 Result<void> check_binary_upgrade(const Copy& copy) {
     if (copy.version != 17) return {};
-    auto invocation = server_program(copy, "postgres", {"-C", "port", "-b", "-D", copy.paths.data_dir});
+    auto invocation =
+        server::installed_program(copy.paths.bin_dir, "postgres", {"-C", "port", "-b", "-D", copy.paths.data_dir});
     if (!copy.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + copy.paths.config_file);
     const auto outcome = wait_for(invocation);
     if (!outcome) return fail(outcome.error());
@@ -152,15 +140,16 @@ Result<void> run_initdb(const Copy& old_copy, const Copy& copy, const Survey& su
         if (auto made = create_directory_like(copy.wal_dir, old_copy.paths.data_dir + "/pg_wal"); !made) return made;
     }
     server::remove_empty_lost_and_found(copy.paths.data_dir);
-    return bootstrap::run_program(server_program(copy, "initdb", arguments)).and_then([&] {
+    return run_program(server::installed_program(copy.paths.bin_dir, "initdb", arguments)).and_then([&] {
         return apply_access(*access, copy, AccessSync::by_caller);
     });
 }
 
 Result<void> sync_data_directory(const Copy& copy) {
-    auto invocation = server_program(copy, "initdb", {"--sync-only", "--pgdata=" + copy.paths.data_dir});
+    auto invocation =
+        server::installed_program(copy.paths.bin_dir, "initdb", {"--sync-only", "--pgdata=" + copy.paths.data_dir});
     invocation.timeout = no_deadline;
-    return bootstrap::run_program(invocation);
+    return run_program(invocation);
 }
 
 Result<void> run_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser, const std::string& work_dir,
@@ -180,7 +169,7 @@ Result<void> run_pg_upgrade(const Copy& from, const Copy& to, const std::string&
 
 Result<void> check_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,
                               const std::string& work_dir) {
-    return running_server(from).and_then([&](const bootstrap::HostServer& server) {
+    return running_server(from).and_then([&](const node::HostServer& server) {
         return pg_upgrade(from, to, work_dir, {"--check", "--username=" + superuser, "--old-port=" + server.port},
                           small_server_options());
     });

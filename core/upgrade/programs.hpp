@@ -1,6 +1,6 @@
 #pragma once
 // Runs PostgreSQL's programs for an upgrade. All of it blocks.
-#include "os/invocation.hpp"
+#include "server/programs.hpp"
 #include "upgrade/survey.hpp"
 
 namespace pgcm::upgrade {
@@ -9,9 +9,6 @@ constexpr bool has_login_triggers(int version) {
     return version >= 17;
 }
 
-// A program of that copy's version, without libpq's variables.
-Invocation server_program(const Copy& copy, const std::string& name, const std::vector<std::string>& arguments);
-std::string job_count();
 // The value that a start of that copy would give the parameter, from its files or from its build.
 Result<std::string> configured_value(const Copy& copy, const std::string& name);
 

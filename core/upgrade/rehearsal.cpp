@@ -6,10 +6,10 @@
 #include <boost/algorithm/string/classification.hpp>
 #include <boost/algorithm/string/trim.hpp>
 
-#include "bootstrap/programs.hpp"
-#include "bootstrap/sql.hpp"
+#include "node/sql.hpp"
 #include "os/clock.hpp"
 #include "postgres/socket_directory.hpp"
+#include "server/programs.hpp"
 #include "upgrade/access.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
@@ -19,7 +19,7 @@
 namespace pgcm::upgrade {
 namespace {
 
-using bootstrap::HostServer;
+using node::HostServer;
 using ValuesByName = std::map<std::string, std::string>;
 
 // What the next start would read. Unlike pg_settings, this shows neither the options nor the session of the trial.
@@ -30,7 +30,7 @@ SELECT lower(name), concat(boot_val, ' ' || unit) FROM pg_settings
  WHERE context <> 'internal' AND category <> 'Developer Options' AND name <> 'krb_server_keyfile')";
 
 Result<ValuesByName> values_by_name(const HostServer& server, std::string_view sql) {
-    return bootstrap::query_as_superuser(server, std::string{sql}).map([](const postgres::Table& table) {
+    return node::query_as_superuser(server, std::string{sql}).map([](const postgres::Table& table) {
         ValuesByName values;
         for (const auto& row : table.rows) values[row.at(0).value_or("")] = row.at(1).value_or("");
         return values;
@@ -212,7 +212,7 @@ class Rehearser {
     }
 
     Result<void> run_tool(const std::string& name, const std::vector<std::string>& arguments) const {
-        auto invocation = server_program(copy_, name, arguments);
+        auto invocation = server::installed_program(copy_.paths.bin_dir, name, arguments);
         invocation.argv.insert(invocation.argv.end(), {"--no-password", "--no-tablespaces"});
         // As in the sessions of pg_upgrade.
         invocation.environment.emplace_back(

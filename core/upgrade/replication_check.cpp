@@ -4,7 +4,7 @@
 
 #include <thread>
 
-#include "bootstrap/sql.hpp"
+#include "node/sql.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
 
@@ -21,17 +21,17 @@ SELECT slot_name, slot_type, database, active,
   FROM pg_replication_slots WHERE NOT temporary ORDER BY 1)";
 
 // Decodes a temporary copy of the slot, whatever its plugin. A failure counts as a change.
-bool has_pending_changes(const bootstrap::HostServer& server, const std::string& slot, const std::string& database) {
+bool has_pending_changes(const node::HostServer& server, const std::string& slot, const std::string& database) {
     const auto sql = fmt::format(
         "SELECT pg_copy_logical_replication_slot({}, 'pgcm_upgrade_check', true, 'test_decoding');"
         "SELECT FROM pg_logical_slot_peek_changes('pgcm_upgrade_check', NULL, 1, 'skip-empty-xacts', 'on')",
-        bootstrap::literal(slot));
-    const auto changes = bootstrap::query_as_superuser(server, sql, database);
+        node::literal(slot));
+    const auto changes = node::query_as_superuser(server, sql, database);
     return !changes || !changes->rows.empty();
 }
 
 template <class Row>
-Result<void> check_logical_slot(const bootstrap::HostServer& server, int old_version, const Row& slot) {
+Result<void> check_logical_slot(const node::HostServer& server, int old_version, const Row& slot) {
     const auto name = slot.at(0).value_or("");
     if (old_version < first_with_migration)
         return fail(ErrorCode::refused,
@@ -47,12 +47,12 @@ Result<void> check_logical_slot(const bootstrap::HostServer& server, int old_ver
                 "let its consumer catch up and stay connected, or drop the slot");
 }
 
-Result<void> check_subscriptions(const bootstrap::HostServer& server, int old_version) {
+Result<void> check_subscriptions(const node::HostServer& server, int old_version) {
     if (old_version >= first_with_migration) return {};
     const auto found =
-        bootstrap::query_as_superuser(server,
-                                      "SELECT string_agg(format('%I in %I', subname, datname), ', ' ORDER BY subname)"
-                                      " FROM pg_subscription JOIN pg_database d ON d.oid = subdbid");
+        node::query_as_superuser(server,
+                                 "SELECT string_agg(format('%I in %I', subname, datname), ', ' ORDER BY subname)"
+                                 " FROM pg_subscription JOIN pg_database d ON d.oid = subdbid");
     if (!found) return fail(found.error());
     if (!found->single()) return {};
     return fail(ErrorCode::refused,
@@ -67,7 +67,7 @@ Result<void> check_subscriptions(const bootstrap::HostServer& server, int old_ve
 Result<std::vector<OwingConsumer>> owing_consumers(const Copy& copy) {
     const auto server = running_server(copy);
     if (!server) return fail(server.error());
-    const auto slots = bootstrap::query_as_superuser(*server, R"(
+    const auto slots = node::query_as_superuser(*server, R"(
 SELECT active_pid, slot_name, confirmed_flush_lsn, database FROM pg_replication_slots
  WHERE slot_type = 'logical' AND active AND NOT temporary AND NOT pg_is_in_recovery())");
     if (!slots) return fail(slots.error());
@@ -95,9 +95,9 @@ Result<void> await_owing_consumers(const Copy& copy, milliseconds timeout) {
         // One that wal_sender_timeout has disconnected meanwhile is still behind.
         const auto sql =
             fmt::format("SELECT FROM pg_replication_slots WHERE slot_name = {} AND confirmed_flush_lsn::text = {}",
-                        bootstrap::literal(slot), bootstrap::literal(silent->front().confirmed));
-        const auto unmoved = running_server(copy).and_then(
-            [&](const auto& server) { return bootstrap::query_as_superuser(server, sql); });
+                        node::literal(slot), node::literal(silent->front().confirmed));
+        const auto unmoved =
+            running_server(copy).and_then([&](const auto& server) { return node::query_as_superuser(server, sql); });
         if (!unmoved) return fail(unmoved.error());
         if (unmoved->rows.empty())
             silent->erase(silent->begin());
@@ -107,9 +107,9 @@ Result<void> await_owing_consumers(const Copy& copy, milliseconds timeout) {
     return {};
 }
 
-Result<void> check_replication(const config::Config& config, const bootstrap::HostServer& server, int old_version,
+Result<void> check_replication(const config::Config& config, const node::HostServer& server, int old_version,
                                NodeCheck& check) {
-    const auto slots = bootstrap::query_as_superuser(server, std::string{slots_sql});
+    const auto slots = node::query_as_superuser(server, std::string{slots_sql});
     if (!slots) return fail(slots.error());
     for (const auto& slot : slots->rows) {
         const auto name = slot.at(0).value_or("");

@@ -5,7 +5,7 @@
 namespace pgcm::upgrade {
 
 // Adds the slots that are not a node's to `check`, and on the primary the problems.
-Result<void> check_replication(const config::Config& config, const bootstrap::HostServer& server, int old_version,
+Result<void> check_replication(const config::Config& config, const node::HostServer& server, int old_version,
                                NodeCheck& check);
 
 // A connected logical consumer that has changes left to confirm. pg_upgrade fails unless it does.

@@ -122,8 +122,8 @@ LoggedRelations relations_logged_since_transfer(const Copy& new_copy) {
 
     // Long lines are cut, so each block gets a line of its own.
     std::string dump;
-    auto invocation =
-        server_program(new_copy, "pg_waldump", {"--bkp-details", "--path=" + wal, segments.front(), segments.back()});
+    auto invocation = server::installed_program(new_copy.paths.bin_dir, "pg_waldump",
+                                                {"--bkp-details", "--path=" + wal, segments.front(), segments.back()});
     invocation.on_line = [&](std::string_view line) { dump.append(line).push_back('\n'); };
     // The exit status says nothing, because pg_waldump reports the end of WAL as an error.
     (void)wait_for(invocation);

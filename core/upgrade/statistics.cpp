@@ -5,9 +5,9 @@
 
 #include <span>
 
-#include "bootstrap/programs.hpp"
-#include "bootstrap/sql.hpp"
+#include "node/sql.hpp"
 #include "output/units.hpp"
+#include "server/programs.hpp"
 #include "upgrade/programs.hpp"
 
 namespace pgcm::upgrade {
@@ -19,10 +19,11 @@ SELECT format('%I.%I', nspname, relname) FROM pg_class JOIN pg_namespace n ON n.
  WHERE relpersistence <> 't' AND (relkind IN ('r', 'm') OR relkind = 'p' AND NOT relispartition)
  ORDER BY relkind = 'p', 1)";
 
-Invocation vacuumdb(const Copy& copy, const bootstrap::HostServer& server, const std::string& options) {
-    auto invocation = server_program(copy, "vacuumdb",
-                                     {"--analyze-only", "--quiet", "--no-password", "--jobs=" + job_count(),
-                                      "--host=" + server.socket_dir, "--port=" + server.port});
+Invocation vacuumdb(const Copy& copy, const node::HostServer& server, const std::string& options) {
+    auto invocation =
+        server::installed_program(copy.paths.bin_dir, "vacuumdb",
+                                  {"--analyze-only", "--quiet", "--no-password", "--jobs=" + server::job_count(),
+                                   "--host=" + server.socket_dir, "--port=" + server.port});
     std::erase_if(invocation.environment, [](const auto& variable) { return variable.first == "PGOPTIONS"; });
     invocation.environment.emplace_back(
         "PGOPTIONS", "-c synchronous_commit=local -c statement_timeout=0 -c default_transaction_read_only=off " +
@@ -30,20 +31,20 @@ Invocation vacuumdb(const Copy& copy, const bootstrap::HostServer& server, const
     return invocation;
 }
 
-Result<void> analyze_tables(const Copy& copy, const bootstrap::HostServer& server, const std::string& database,
+Result<void> analyze_tables(const Copy& copy, const node::HostServer& server, const std::string& database,
                             std::span<const std::string> tables) {
     auto invocation = vacuumdb(copy, server, "");
     invocation.argv.push_back("--dbname=" + postgres::Conninfo{}.set("dbname", database).str());
     for (const auto& table : tables) invocation.argv.push_back("--table=" + table);
     invocation.timeout = no_deadline;
-    return bootstrap::run_program(invocation);
+    return run_program(invocation);
 }
 
 // vacuumdb ends at its first error, so the tables of a batch that failed are repeated one by one.
-Result<void> analyze_database(const Copy& copy, const bootstrap::HostServer& server, const std::string& database,
+Result<void> analyze_database(const Copy& copy, const node::HostServer& server, const std::string& database,
                               std::vector<std::string>& failures) {
     constexpr std::size_t batch_size = 200;
-    const auto rows = bootstrap::query_as_superuser(server, std::string{tables_sql}, database);
+    const auto rows = node::query_as_superuser(server, std::string{tables_sql}, database);
     if (!rows) return fail(rows.error());
     std::vector<std::string> tables;
     for (const auto& row : rows->rows) tables.push_back(row.at(0).value_or(""));
@@ -62,12 +63,12 @@ Result<void> analyze_database(const Copy& copy, const bootstrap::HostServer& ser
 
 Result<void> analyze_roughly(const Copy& copy) {
     constexpr milliseconds timeout = 5s;
-    return running_server(copy).and_then([&](const bootstrap::HostServer& server) {
+    return running_server(copy).and_then([&](const node::HostServer& server) {
         auto invocation = vacuumdb(copy, server, "-c default_statistics_target=1");
         invocation.argv.emplace_back("--all");
         if (copy.version >= 18) invocation.argv.emplace_back("--missing-stats-only");
         invocation.timeout = timeout;
-        return bootstrap::run_program(invocation);
+        return run_program(invocation);
     });
 }
 

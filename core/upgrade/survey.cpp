@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "bootstrap/sql.hpp"
+#include "node/sql.hpp"
 #include "os/files.hpp"
 
 namespace pgcm::upgrade {
@@ -29,13 +29,13 @@ SELECT n_tup_ins + n_tup_upd + n_tup_del, format('%I.%I.%I', current_database(),
   FROM pg_stat_user_tables WHERE n_tup_ins + n_tup_upd + n_tup_del > 0 AND current_database() <> 'pgcm')";
 
 // The rows of all databases together.
-Result<postgres::Table> query_each_database(const bootstrap::HostServer& server, const std::string& sql) {
+Result<postgres::Table> query_each_database(const node::HostServer& server, const std::string& sql) {
     const auto databases = database_names(server);
     if (!databases) return fail(databases.error());
 
     postgres::Table all;
     for (const auto& database : *databases) {
-        const auto table = bootstrap::query_as_superuser(server, sql, database);
+        const auto table = node::query_as_superuser(server, sql, database);
         if (!table) return fail(table.error());
         all.rows.insert(all.rows.end(), table->rows.begin(), table->rows.end());
     }
@@ -60,31 +60,14 @@ void from_json(const nlohmann::json& document, Survey& survey) {
     survey.catalog_bytes = document.value("catalog_bytes", std::uint64_t{0});
 }
 
-Result<bootstrap::HostServer> running_server(const Copy& copy) {
-    bootstrap::HostServer server;
-    server.version = std::to_string(copy.version);
-    server.data_dir = copy.paths.data_dir;
-    server.bin_dir = copy.paths.bin_dir;
-    // Under sudo, the default is still root's name after the command has changed to the agent's user.
-    if (auto owner = owner_name(server.data_dir); !owner.empty()) server.owner = std::move(owner);
-    bootstrap::read_postmaster_pid(server);
-    if (!server.runs) return fail("the server in " + server.data_dir + " is not running", "pgcm status");
-    return bootstrap::find_superuser(server, {}).map([&] { return server; });
+Result<node::HostServer> running_server(const Copy& copy) {
+    return node::running_server(copy.paths.data_dir, copy.paths.bin_dir);
 }
 
-Result<std::vector<std::string>> database_names(const bootstrap::HostServer& server) {
-    return bootstrap::query_as_superuser(server, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY oid")
-        .map([](const postgres::Table& table) {
-            std::vector<std::string> names;
-            for (const auto& row : table.rows) names.push_back(row.at(0).value_or(""));
-            return names;
-        });
-}
-
-Result<void> check_bootstrap_login(const bootstrap::HostServer& server, const std::string& superuser) {
+Result<void> check_bootstrap_login(const node::HostServer& server, const std::string& superuser) {
     auto as_bootstrap = server;
     as_bootstrap.superuser.set("user", superuser);
-    const auto answer = bootstrap::query_as_superuser(as_bootstrap, "SELECT 1");
+    const auto answer = node::query_as_superuser(as_bootstrap, "SELECT 1");
     if (answer) return {};
     return fail(
         ErrorCode::refused,
@@ -97,9 +80,9 @@ Result<void> check_bootstrap_login(const bootstrap::HostServer& server, const st
 Result<Survey> survey_primary(const Copy& copy, int new_version) {
     const auto server = running_server(copy);
     if (!server) return fail(server.error());
-    const auto cluster = bootstrap::query_as_superuser(*server, std::string{initdb_sql});
+    const auto cluster = node::query_as_superuser(*server, std::string{initdb_sql});
     if (!cluster) return fail(cluster.error());
-    const auto sizes = bootstrap::query_as_superuser(*server, std::string{sizes_sql});
+    const auto sizes = node::query_as_superuser(*server, std::string{sizes_sql});
     if (!sizes) return fail(sizes.error());
     const auto extensions = query_each_database(*server, "SELECT extname FROM pg_extension");
     if (!extensions) return fail(extensions.error());

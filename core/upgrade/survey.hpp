@@ -3,7 +3,7 @@
 // superuser.
 #include <map>
 
-#include "bootstrap/host_server.hpp"
+#include "node/sql.hpp"
 #include "upgrade/record.hpp"
 
 namespace pgcm::upgrade {
@@ -20,12 +20,10 @@ void to_json(nlohmann::json& json, const Survey& survey);
 void from_json(const nlohmann::json& json, Survey& survey);
 
 // Error: it does not run, or rejects the superuser.
-Result<bootstrap::HostServer> running_server(const Copy& copy);
+Result<node::HostServer> running_server(const Copy& copy);
 
-// Of those that accept connections.
-Result<std::vector<std::string>> database_names(const bootstrap::HostServer& server);
 // Error: pg_upgrade could not log in to the running server as the role that has run initdb.
-Result<void> check_bootstrap_login(const bootstrap::HostServer& server, const std::string& superuser);
+Result<void> check_bootstrap_login(const node::HostServer& server, const std::string& superuser);
 
 Result<Survey> survey_primary(const Copy& copy, int new_version);
 // The rows that were changed according to the statistics, in words; empty if they show none.

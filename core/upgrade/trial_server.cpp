@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "bootstrap/programs.hpp"
 #include "os/clock.hpp"
 #include "output/units.hpp"
 #include "server/data_directory/data_directory.hpp"
+#include "server/programs.hpp"
 #include "upgrade/programs.hpp"
 
 namespace pgcm::upgrade {
@@ -25,9 +25,9 @@ std::string start_failure(const Outcome& outcome) {
 
 }  // namespace
 
-Invocation trial_invocation(const Copy& copy, const bootstrap::HostServer& server) {
-    auto invocation = server_program(
-        copy, "postgres",
+Invocation trial_invocation(const Copy& copy, const node::HostServer& server) {
+    auto invocation = server::installed_program(
+        copy.paths.bin_dir, "postgres",
         {"-D", copy.paths.data_dir, "--data_directory=" + copy.paths.data_dir,
          "--listen_addresses=", "--unix_socket_directories=" + server.socket_dir, "--port=" + server.port,
          "--external_pid_file=", "--archive_mode=off", "--fsync=off", "--logging_collector=off",
@@ -69,7 +69,8 @@ Result<void> TrialServer::start(const std::vector<std::string>& options) {
 void TrialServer::stop() {
     if (!ended_.valid()) return;
     const auto signal = [this](const char* mode) {
-        (void)wait_for(server_program(copy_, "pg_ctl", {"stop", "--no-wait", "-m", mode, "-D", copy_.paths.data_dir}));
+        (void)wait_for(server::installed_program(copy_.paths.bin_dir, "pg_ctl",
+                                                 {"stop", "--no-wait", "-m", mode, "-D", copy_.paths.data_dir}));
     };
     signal("fast");
     if (ended_.wait_for(10s) != std::future_status::ready) signal("immediate");

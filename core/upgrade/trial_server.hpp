@@ -3,14 +3,14 @@
 // object or with the process.
 #include <future>
 
-#include "bootstrap/host_server.hpp"
+#include "node/sql.hpp"
 #include "os/process.hpp"
 #include "upgrade/record.hpp"
 
 namespace pgcm::upgrade {
 
 // The command line of such a server. Later options override these.
-Invocation trial_invocation(const Copy& copy, const bootstrap::HostServer& server);
+Invocation trial_invocation(const Copy& copy, const node::HostServer& server);
 
 class TrialServer {
   public:
@@ -24,11 +24,11 @@ class TrialServer {
     Result<void> start(const std::vector<std::string>& options);
     void stop();
 
-    const bootstrap::HostServer& server() const { return server_; }
+    const node::HostServer& server() const { return server_; }
 
   private:
     Copy copy_;
-    bootstrap::HostServer server_;
+    node::HostServer server_;
     std::future<Result<Outcome>> ended_;
 };
 

@@ -30,7 +30,7 @@ EFFECTS = [
     ("a shell", r"^$", r"\b(std::)?system\(|\bpopen\("),
     ("fork", r"^core/os/linux/spawn", r"\bv?fork\(\)|\bposix_spawn"),
     ("libpq", r"^core/postgres/", r"\bPQ[a-z]\w+\("),
-    ("psql", r"^core/bootstrap/(sql|programs)\.cpp", r'["/]psql"'),  # one clears search_path, the other only finds it
+    ("psql", r"^core/(node/sql|server/programs)\.cpp", r'["/]psql"'),  # one clears search_path, the other only finds it
     ("an exit code", r"^cmd/", r"\bexit\(\d"),
     ("a left-over", r"^$", r"\b(TODO|FIXME|XXX|HACK)\b"),
 ]

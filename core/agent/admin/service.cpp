@@ -11,6 +11,7 @@
 #include "node/journal_timeline.hpp"
 #include "node/reload.hpp"
 #include "os/files.hpp"
+#include "postgres/protocol.hpp"
 #include "server/data_directory/test_start.hpp"
 #include "server/local_server.hpp"
 #include "server/operations.hpp"
@@ -159,35 +160,34 @@ asio::awaitable<Result<void>> AdminService::check_key_is_private() {
 
 asio::awaitable<Result<std::string>> AdminService::execute(node::Fields request) {
     request.resize(std::max<std::size_t>(request.size(), 3));
-    const auto operation = request.front();
+    using Request = postgres::AdminRequest;
+    const auto kind = from_name<Request>(request.front());
+    if (!kind || (kind == Request::upgrade && workers_ == nullptr))
+        co_return fail("the agent does not know the request " + request.front(),
+                       "install the same version on all hosts");
     request.erase(request.begin());
-    if (operation == "query") co_return co_await first_row(request[0]);
-    if (operation == "test_logins") co_return co_await test_logins(request);
-    if (operation == "test_start") co_return co_await test_start(request);
-    if (operation == "timeline") co_return co_await node::packed_timeline(config_.state_dir, parse_time(request[0]));
-    if (operation == "upgrade" && workers_ != nullptr) co_return co_await workers_->run_upgrade_order(request[0]);
-    if (operation == "rotation_follow") {
-        const auto stragglers = co_await secrets_.follow();
-        co_return stragglers.map(node::pack);
-    }
 
     Result<void> done;
-    if (operation == "hello")
-        log_.say(node::Level::info, "admin", "accepted the admin key of a command", {{"by", request[0]}});
-    else if (operation == "hba_catch_up")
-        done = co_await hba_.catch_up();
-    else if (operation == "hba_try")
-        done = co_await hba_.try_entries(request[0], node::parse_version(request[1]));
-    else if (operation == "hba_confirm")
-        done = co_await hba_.confirm(node::parse_version(request[0]));
-    else if (operation == "hba_roll_back")
-        done = co_await hba_.roll_back();
-    else if (operation == "rotation_check")
-        done = co_await secrets_.check_may_rotate();
-    else if (operation == "rotation_prepare")
-        done = co_await secrets_.prepare();
-    else
-        done = fail("the agent does not know the request " + operation, "install the same version on all hosts");
+    switch (*kind) {
+        case Request::query: co_return co_await first_row(request[0]);
+        case Request::test_logins: co_return co_await test_logins(request);
+        case Request::test_start: co_return co_await test_start(request);
+        case Request::timeline: co_return co_await node::packed_timeline(config_.state_dir, parse_time(request[0]));
+        case Request::upgrade: co_return co_await workers_->run_upgrade_order(request[0]);
+        case Request::rotation_follow: {
+            const auto stragglers = co_await secrets_.follow();
+            co_return stragglers.map(node::pack);
+        }
+        case Request::hello:
+            log_.say(node::Level::info, "admin", "accepted the admin key of a command", {{"by", request[0]}});
+            break;
+        case Request::hba_catch_up: done = co_await hba_.catch_up(); break;
+        case Request::hba_try: done = co_await hba_.try_entries(request[0], node::parse_version(request[1])); break;
+        case Request::hba_confirm: done = co_await hba_.confirm(node::parse_version(request[0])); break;
+        case Request::hba_roll_back: done = co_await hba_.roll_back(); break;
+        case Request::rotation_check: done = co_await secrets_.check_may_rotate(); break;
+        case Request::rotation_prepare: done = co_await secrets_.prepare(); break;
+    }
     if (!done) co_return fail(done.error());
     co_return "";
 }

@@ -1,9 +1,8 @@
 #pragma once
 // The installations of PostgreSQL on this host, and how their programs are run. All of it blocks.
-#include "model/error.hpp"
-#include "os/invocation.hpp"
+#include "os/process.hpp"
 
-namespace pgcm::bootstrap {
+namespace pgcm::server {
 
 struct Installation {
     std::string version;  // "15"
@@ -16,10 +15,10 @@ Result<Installation> find_installation(const std::string& version, const std::st
 // Those in /usr/lib/postgresql and /usr/pgsql-*, newest first.
 std::vector<Installation> packaged_installations();
 
-// `run_as` applies only when pgcm runs as root.
-Invocation program(std::vector<std::string> words, const std::string& run_as = {});
-// Error: the program's last message.
-Result<std::string> output_of(const Invocation& invocation);
-Result<void> run_program(const Invocation& invocation);
+// One of an installation, without libpq's variables.
+Invocation installed_program(const std::string& bin_dir, const std::string& name,
+                             const std::vector<std::string>& arguments);
+// For their option --jobs.
+std::string job_count();
 
-}  // namespace pgcm::bootstrap
+}  // namespace pgcm::server

@@ -1,4 +1,4 @@
-#include "commands/planned/follow.hpp"
+#include "operation/follow.hpp"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 
 #include "output/units.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::operation {
 namespace {
 
 constexpr milliseconds follow_interval = 150ms;
@@ -17,9 +17,9 @@ constexpr milliseconds missing_operation_timeout = 60s;
 // Reports each state of each step once, and in order.
 class StepReporter {
   public:
-    explicit StepReporter(operation::Progress progress) : progress_(std::move(progress)) {}
+    explicit StepReporter(server::StepProgress progress) : progress_(std::move(progress)) {}
 
-    bool report_changes(const operation::PlannedOperation& operation) {
+    bool report_changes(const PlannedOperation& operation) {
         reported_.resize(operation.steps.size());
         bool changed = false;
         for (std::size_t i = 0; i < operation.steps.size(); ++i) {
@@ -34,13 +34,13 @@ class StepReporter {
     }
 
   private:
-    operation::Progress progress_;
+    server::StepProgress progress_;
     std::vector<Step> reported_;
 };
 
 // Probes only when the last primary no longer answers as one.
-Result<operation::StoredOperation> read_from_primary(operation::BlockingCluster& cluster) {
-    const auto read = [&](const NodeName& primary) { return operation::read_operation(cluster, primary); };
+Result<StoredOperation> read_from_primary(BlockingCluster& cluster) {
+    const auto read = [&](const NodeName& primary) { return read_operation(cluster, primary); };
     if (auto stored = cluster.primary().and_then(read)) return stored;
     cluster.probe();
     return cluster.primary().and_then(read);
@@ -48,8 +48,8 @@ Result<operation::StoredOperation> read_from_primary(operation::BlockingCluster&
 
 }  // namespace
 
-Result<operation::PlannedOperation> follow_operation(operation::BlockingCluster& cluster, const std::string& id,
-                                                     const FollowOptions& options) {
+Result<PlannedOperation> follow_operation(BlockingCluster& cluster, const std::string& id,
+                                          const FollowOptions& options) {
     const auto& clock = cluster.clock();
     const auto patience = options.patience > 0ms ? options.patience : 10 * cluster.config().command_timeout;
     const auto signalled = std::make_shared<bool>(false);
@@ -86,26 +86,25 @@ Result<operation::PlannedOperation> follow_operation(operation::BlockingCluster&
         "pgcm operation --wait; pgcm history");
 }
 
-Result<operation::PlannedOperation> outcome_of(operation::PlannedOperation operation) {
+Result<PlannedOperation> outcome_of(PlannedOperation operation) {
     if (operation.error) return fail(*operation.error);
-    if (operation.state != operation::OperationState::cancelled) return operation;
+    if (operation.state != OperationState::cancelled) return operation;
     return fail(ErrorCode::interrupted, operation.title + " was cancelled", "pgcm operation");
 }
 
-Result<operation::PlannedOperation> run_operation(operation::BlockingCluster& cluster,
-                                                  const operation::PlannedOperation& operation,
-                                                  const FollowOptions& options) {
+Result<PlannedOperation> run_operation(BlockingCluster& cluster, const PlannedOperation& operation,
+                                       const FollowOptions& options) {
     if (operation.steps.empty()) return operation;
     const auto submitted = cluster.primary().and_then(
-        [&](const NodeName& primary) { return operation::submit_operation(cluster, primary, operation); });
+        [&](const NodeName& primary) { return submit_operation(cluster, primary, operation); });
     if (!submitted) return fail(submitted.error());
     if (operation.not_before) return operation;
     return follow_operation(cluster, operation.id, options).and_then(outcome_of);
 }
 
-Result<operation::PlannedOperation> cancel_operation(operation::BlockingCluster& cluster, bool dry_run,
-                                                     std::optional<operation::OperationKind> only_kind) {
-    const auto cancel = [&](operation::StoredOperation& operation) -> Result<void> {
+Result<PlannedOperation> cancel_operation(BlockingCluster& cluster, bool dry_run,
+                                          std::optional<OperationKind> only_kind) {
+    const auto cancel = [&](StoredOperation& operation) -> Result<void> {
         if (!operation || !operation->is_active() || operation->kind != only_kind.value_or(operation->kind))
             return fail(ErrorCode::refused,
                         fmt::format("there is no {} to cancel", only_kind ? name_of(*only_kind) : "operation"),
@@ -113,25 +112,22 @@ Result<operation::PlannedOperation> cancel_operation(operation::BlockingCluster&
         if (operation->is_of_upgrade())
             return fail(ErrorCode::refused, operation->title + " cannot be cancelled", "pgcm upgrade --rollback");
         const auto* step = operation->current_step();
-        const auto holds =
-            std::ranges::find(operation->steps, operation::PlannedStepKind::hold, &operation::PlannedStep::kind);
+        const auto holds = std::ranges::find(operation->steps, PlannedStepKind::hold, &PlannedStep::kind);
         if (operation->has_coordinator() && step != nullptr && holds != operation->steps.end() && step >= &*holds)
             return fail(ErrorCode::refused, operation->title + " is about to end, and cannot be cancelled",
                         "pgcm restore --undo");
         operation->is_cancelled = true;
-        if (!operation->has_begun() && !operation->has_coordinator())
-            operation->state = operation::OperationState::cancelled;
+        if (!operation->has_begun() && !operation->has_coordinator()) operation->state = OperationState::cancelled;
         return {};
     };
     cluster.probe();
     const auto primary = cluster.primary();
     if (!primary) return fail(primary.error());
 
-    auto operation =
-        dry_run ? operation::read_operation(cluster, *primary) : operation::change_operation(cluster, *primary, cancel);
+    auto operation = dry_run ? read_operation(cluster, *primary) : change_operation(cluster, *primary, cancel);
     if (!operation) return fail(operation.error());
     if (const auto possible = dry_run ? cancel(*operation) : Result<void>{}; !possible) return fail(possible.error());
     return **operation;
 }
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::operation

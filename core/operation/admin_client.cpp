@@ -1,4 +1,4 @@
-#include "commands/admin_client.hpp"
+#include "operation/admin_client.hpp"
 
 #include <fmt/format.h>
 
@@ -7,8 +7,10 @@
 #include "node/admin/key.hpp"
 #include "node/cipher.hpp"
 #include "operation/request.hpp"
+#include "os/clock.hpp"
+#include "server/local_server.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::operation {
 
 postgres::Conninfo schema_conninfo(const config::Config& config, const NodeName& node) {
     return config.reach(*config.find(node)).set("dbname", "pgcm");
@@ -38,7 +40,7 @@ asio::awaitable<Result<void>> AdminClient::authenticate() {
     const auto challenge = co_await next_message(timeout);
     if (!challenge) co_return fail(ErrorCode::refused, challenge.error().what, challenge.error().hint);
     last_message_ = *challenge;
-    co_return co_await order("hello", operation::user_and_host());
+    co_return co_await order(AdminRequest::hello, user_and_host());
 }
 
 asio::awaitable<Result<std::string>> AdminClient::next_message(milliseconds timeout) {
@@ -57,8 +59,9 @@ asio::awaitable<Result<std::string>> AdminClient::next_message(milliseconds time
                    fmt::format("check that {} runs this version of pgcm: systemctl status pgcm-watch", node_.str()));
 }
 
-asio::awaitable<Result<node::Fields>> AdminClient::call(node::Fields request) {
-    const auto encrypted = node::encrypt(node::request_purpose(node_, last_message_), key_, node::pack(request));
+asio::awaitable<Result<node::Fields>> AdminClient::call(AdminRequest request, node::Fields arguments) {
+    arguments.emplace(arguments.begin(), name_of(request));
+    const auto encrypted = node::encrypt(node::request_purpose(node_, last_message_), key_, node::pack(arguments));
     channel_.send(encrypted);
     const auto message = co_await next_message(config_.command_timeout);
     if (!message) co_return fail(message.error());
@@ -71,16 +74,16 @@ asio::awaitable<Result<node::Fields>> AdminClient::call(node::Fields request) {
     co_return node::unpack_result(*reply).map(node::unpack);
 }
 
-asio::awaitable<Result<void>> AdminClient::order(node::Fields request) {
-    const auto reply = co_await call(std::move(request));
+asio::awaitable<Result<void>> AdminClient::order_with(AdminRequest request, node::Fields arguments) {
+    const auto reply = co_await call(request, std::move(arguments));
     if (!reply) co_return fail(reply.error());
     co_return Result<void>{};
 }
 
 asio::awaitable<Result<postgres::Table>> AdminClient::query(std::string sql) {
     if (auto ready = co_await authenticate(); !ready) co_return fail(ready.error());
-    node::Fields request{"query", std::move(sql)};
-    const auto cells = co_await call(std::move(request));
+    node::Fields request{std::move(sql)};
+    const auto cells = co_await call(AdminRequest::query, std::move(request));
     if (!cells) co_return fail(cells.error());
 
     postgres::Table table;
@@ -99,4 +102,4 @@ asio::awaitable<Result<void>> connect_all(std::list<AdminClient>& agents, std::s
     co_return Result<void>{};
 }
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::operation

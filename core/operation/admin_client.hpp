@@ -2,11 +2,15 @@
 // Sends requests to the AdminService of one node's agent, authenticated by this host's admin key.
 #include <list>
 
-#include "commands/commands.hpp"
+#include "config/config.hpp"
 #include "node/admin/channel.hpp"
 #include "node/child_call.hpp"
+#include "postgres/protocol.hpp"
 
-namespace pgcm::commands {
+namespace pgcm::operation {
+
+namespace asio = boost::asio;
+using postgres::AdminRequest;
 
 class AdminClient {
   public:
@@ -21,17 +25,17 @@ class AdminClient {
 
     // Error: timeout, if the agent may have executed the request.
     template <class... Arguments>
-    asio::awaitable<Result<void>> order(const char* operation, const Arguments&... arguments) {
-        return order(node::Fields{operation, arguments...});
+    asio::awaitable<Result<void>> order(AdminRequest request, const Arguments&... arguments) {
+        return order_with(request, node::Fields{arguments...});
     }
-    asio::awaitable<Result<node::Fields>> call(node::Fields request);
+    asio::awaitable<Result<node::Fields>> call(AdminRequest request, node::Fields arguments);
     // Runs one statement as a superuser in the database pgcm, and returns at most one row. Reconnects if needed.
     asio::awaitable<Result<postgres::Table>> query(std::string sql);
 
     const NodeName& node() const { return node_; }
 
   private:
-    asio::awaitable<Result<void>> order(node::Fields request);
+    asio::awaitable<Result<void>> order_with(AdminRequest request, node::Fields arguments);
     asio::awaitable<Result<std::string>> next_message(milliseconds timeout);
 
     const config::Config& config_;
@@ -52,4 +56,4 @@ asio::awaitable<Result<void>> connect_all(std::list<AdminClient>& agents, std::s
 // A session of pgcm's role in the database that has the tables of `pgcm init`.
 postgres::Conninfo schema_conninfo(const config::Config& config, const NodeName& node);
 
-}  // namespace pgcm::commands
+}  // namespace pgcm::operation

@@ -1,15 +1,18 @@
-#include "bootstrap/sql.hpp"
+#include "node/sql.hpp"
 
 #include <boost/asio/this_coro.hpp>
 #include <thread>
 
-#include "bootstrap/programs.hpp"
 #include "os/blocking.hpp"
 #include "os/clock.hpp"
 #include "os/effective_user.hpp"
+#include "os/server_processes.hpp"
 #include "postgres/libpq_variables.hpp"
+#include "postgres/socket_directory.hpp"
+#include "server/data_directory/control_data.hpp"
+#include "server/programs.hpp"
 
-namespace pgcm::bootstrap {
+namespace pgcm::node {
 namespace {
 
 constexpr milliseconds login_timeout = 10s, query_timeout = 120s, startup_grace_period = 10s;
@@ -51,6 +54,33 @@ boost::asio::awaitable<postgres::Answer<Table>> connect_and_query(Conninfo conni
 }
 
 }  // namespace
+
+int read_postmaster_pid(HostServer& server) {
+    // The pid, the data directory, the start time, the port, the socket's directory.
+    const auto lines =
+        postgres::split(pgcm::read_file(server.data_dir + "/postmaster.pid").value_or("").value_or(""), '\n');
+    const int pid = lines.size() > 5 ? std::atoi(lines[0].c_str()) : 0;
+    server.runs = pid != 0 && is_postmaster(pid, std::atoll(lines[2].c_str()), real_place(server.data_dir));
+    if (!server.runs) return 0;
+
+    server.port = lines[3];
+    server.socket_dir = postgres::absolute_socket_directory(lines[4], server.data_dir);
+    return pid;
+}
+
+Result<HostServer> running_server(const std::string& data_dir, const std::string& bin_dir) {
+    const auto version = server::major_version(data_dir);
+    if (!version) return fail(version.error());
+
+    HostServer server;
+    server.version = std::to_string(*version);
+    server.data_dir = data_dir;
+    server.bin_dir = bin_dir;
+    // Under sudo, the default is still root's name after the command has changed to the agent's user.
+    if (auto owner = owner_name(data_dir); !owner.empty()) server.owner = std::move(owner);
+    if (read_postmaster_pid(server) == 0) return fail("the server in " + data_dir + " is not running", "pgcm status");
+    return find_superuser(server, {}).map([&] { return server; });
+}
 
 Conninfo clear_postgres_environment() {
     Conninfo login;
@@ -117,4 +147,13 @@ Result<void> run_psql_script(const HostServer& server, const std::string& script
     return run_program(psql);
 }
 
-}  // namespace pgcm::bootstrap
+Result<std::vector<std::string>> database_names(const HostServer& server) {
+    return query_as_superuser(server, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY oid")
+        .map([](const postgres::Table& table) {
+            std::vector<std::string> names;
+            for (const auto& row : table.rows) names.push_back(row.at(0).value_or(""));
+            return names;
+        });
+}
+
+}  // namespace pgcm::node

@@ -1,9 +1,8 @@
-#include "bootstrap/privileges.hpp"
-
-#include "bootstrap/sql.hpp"
 #include "node/privileges.hpp"
 
-namespace pgcm::bootstrap {
+#include "node/sql.hpp"
+
+namespace pgcm::node {
 
 Result<void> update_privileges(const HostServer& server) {
     constexpr int first_without_superuser = 15;
@@ -11,9 +10,9 @@ Result<void> update_privileges(const HostServer& server) {
     const std::string variables = needs_superuser ? "\\set superuser yes\n" : "";
     if (auto granted = run_psql_script(server, variables + std::string{roles_sql}); !granted) return granted;
 
-    const auto created = query_as_superuser(server, std::string{schema_sql} + node::record_privileges_sql(), "pgcm");
+    const auto created = query_as_superuser(server, std::string{schema_sql} + record_privileges_sql(), "pgcm");
     if (!created) return fail(created.error());
     return {};
 }
 
-}  // namespace pgcm::bootstrap
+}  // namespace pgcm::node

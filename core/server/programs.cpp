@@ -1,13 +1,15 @@
-#include "bootstrap/programs.hpp"
+#include "server/programs.hpp"
 
 #include <algorithm>
 #include <cstdlib>
+#include <thread>
 
 #include "os/files.hpp"
 #include "os/process.hpp"
 #include "postgres/conninfo.hpp"
+#include "postgres/libpq_variables.hpp"
 
-namespace pgcm::bootstrap {
+namespace pgcm::server {
 namespace {
 
 // A directory in PATH may have links to only some of them.
@@ -61,25 +63,17 @@ Result<Installation> find_installation(const std::string& version, const std::st
                     (version.empty() ? "" : "-" + version));
 }
 
-Invocation program(std::vector<std::string> words, const std::string& run_as) {
-    Invocation invocation;
-    invocation.argv = std::move(words);
-    invocation.run_as = is_superuser() ? run_as : "";
-    invocation.timeout = std::chrono::minutes{10};
-    invocation.c_locale = true;
+Invocation installed_program(const std::string& bin_dir, const std::string& name,
+                             const std::vector<std::string>& arguments) {
+    auto invocation = program({bin_dir + "/" + name});
+    invocation.argv.insert(invocation.argv.end(), arguments.begin(), arguments.end());
+    for (const auto& variable : postgres::all_libpq_variables()) invocation.environment.emplace_back(variable, "");
+    invocation.environment.emplace_back("PGDATA", "");
     return invocation;
 }
 
-Result<std::string> output_of(const Invocation& invocation) {
-    const auto ended = wait_for(invocation);
-    if (!ended) return fail(ended.error());
-    if (!ended->ok()) return fail(to_error(*ended, invocation));
-    return ended->output;
+std::string job_count() {
+    return std::to_string(std::clamp(std::thread::hardware_concurrency(), 1U, 8U));
 }
 
-Result<void> run_program(const Invocation& invocation) {
-    if (const auto output = output_of(invocation); !output) return fail(output.error());
-    return {};
-}
-
-}  // namespace pgcm::bootstrap
+}  // namespace pgcm::server
