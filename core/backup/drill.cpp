@@ -25,8 +25,23 @@ std::string drill_path(const std::string& state_dir) {
     return state_dir + "/drill.json";
 }
 
+// pg_amcheck creates an extension. Before PostgreSQL 17, no setting keeps that from firing an event trigger that is
+// enabled ALWAYS. This copy is removed after the check.
+Result<void> disable_event_triggers(const node::HostServer& server) {
+    const auto databases =
+        node::query_as_superuser(server, "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2");
+    if (!databases) return fail(databases.error());
+    for (const auto& row : databases->rows)
+        if (const auto done = node::query_as_superuser(server, "UPDATE pg_event_trigger SET evtenabled = 'D'",
+                                                       row.at(0).value_or(""));
+            !done)
+            return fail(done.error());
+    return {};
+}
+
 // It checks tables and B-tree indexes, and prints what is damaged on standard output.
 Result<void> run_amcheck(const node::HostServer& server) {
+    if (auto disabled = disable_event_triggers(server); !disabled) return disabled;
     auto amcheck = server::installed_program(
         server.bin_dir, "pg_amcheck",
         {"--all", "--install-missing", "--heapallindexed", "--jobs=" + server::job_count(),

@@ -57,7 +57,7 @@ Systems upgraded_systems(const config::Config& config) {
 Result<void> try_pgbackrest(const std::string& bin_dir, const std::string& work_dir) {
     const upgrade::Copy copy{0, {work_dir + "/data", bin_dir, ""}};
     auto done =
-        upgrade::prepare_work_dir(work_dir)
+        server::prepare_work_dir(work_dir)
             .and_then([&] {
                 return run_to_success(server::installed_program(
                     copy.paths.bin_dir, "initdb", {"--no-sync", "--no-locale", "--auth=reject", copy.paths.data_dir}));

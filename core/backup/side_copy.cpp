@@ -15,9 +15,6 @@
 #include "server/data_directory/own_files.hpp"
 #include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/used_places.hpp"
-#include "server/programs.hpp"
-#include "upgrade/programs.hpp"
-#include "upgrade/trial_server.hpp"
 
 namespace pgcm::backup {
 namespace {
@@ -45,11 +42,6 @@ std::vector<std::string> target_options(const std::optional<RestorePlan>& plan) 
         options.insert(options.end(), {"--recovery_target_time=" + time, "--recovery_target_inclusive=on"});
     }
     return options;
-}
-
-bool accepts_connections(const std::string& data_dir) {
-    const auto postmaster = server::read_postmaster_file(data_dir);
-    return postmaster && *postmaster && (*postmaster)->status == "ready";
 }
 
 // pg_rewind would otherwise take the wrong fork for a node that was down (FACTS.md 64). No archiver has seen the file.
@@ -173,7 +165,7 @@ Result<void> SideCopy::adopt_configuration() const {
 
 Result<void> SideCopy::prepare_recovery() const {
     auto done = end_processes();
-    if (done) done = upgrade::prepare_work_dir(work_dir_);
+    if (done) done = server::prepare_work_dir(work_dir_);
     if (done) done = server::clear_signals(path_);
     if (done) done = write_file(path_ + "/recovery.signal", "");
 
@@ -202,32 +194,10 @@ Result<void> SideCopy::promote(Repository& repository, const std::optional<Resto
     return replay(repository, plan, check_and_work, watch).and_then([this] { return correct_newest_history(path_); });
 }
 
-Result<node::HostServer> SideCopy::private_server() const {
-    const auto version = server::major_version(path_);
-    if (!version) return fail(version.error());
-    node::HostServer server{.version = std::to_string(*version),
-                            .name = {},
-                            .data_dir = path_,
-                            .bin_dir = files_.bin_dir,
-                            .owner = owner_name(path_),
-                            .socket_dir = work_dir_,
-                            .passfile = {},
-                            .superuser = {}};
-    server.superuser.set("user", server.owner);
-    return server;
-}
-
-Invocation SideCopy::postgres_for(const node::HostServer& server) const {
-    const upgrade::Copy copy{std::stoi(server.version), {path_, files_.bin_dir, files().config_file}};
-    auto postgres = upgrade::trial_invocation(copy, server);
-    auto& options = postgres.argv;
-    std::ranges::copy(upgrade::private_server_options(copy, work_dir_), std::back_inserter(options));
-    options.insert(options.end(), {"--fsync=on", "--shared_buffers=256MB", "--autovacuum=off",
-                                   "--archive_command=", "--log_error_verbosity=default"});
-    if (constexpr int first_with_library = 15; copy.version >= first_with_library)
-        options.emplace_back("--archive_library=");
-    postgres.log_file = work_dir_ + "/server.log";
-    return postgres;
+server::ServerOptions SideCopy::server_options() const {
+    auto options = server::trusting_options(work_dir_);
+    options.insert(options.end(), {"--fsync=on", "--shared_buffers=256MB"});
+    return options;
 }
 
 // Without hot standby, recovery fails only once the WAL uses more than a limit allows, such as that of prepared
@@ -247,16 +217,14 @@ Result<void> SideCopy::replay(const Repository& repository, const std::optional<
 
 Result<void> SideCopy::run_server(const Repository& repository, const std::optional<RestorePlan>& plan,
                                   const Ready& work, const Watch& watch) const {
-    const auto server = prepare_recovery().and_then([this] { return private_server(); });
-    if (!server) return fail(server.error());
+    if (auto prepared = prepare_recovery(); !prepared) return prepared;
 
-    auto postgres = postgres_for(*server);
-    postgres.argv.insert(postgres.argv.end(),
-                         {"--hot_standby=off", "--archive_mode=on",
-                          "--archive_cleanup_command=", "--recovery_end_command=", "--recovery_min_apply_delay=0",
-                          "--restore_command=" + repository.restore_command(),
-                          work ? "--recovery_target_action=promote" : "--recovery_target_action=shutdown"});
-    std::ranges::copy(target_options(plan), std::back_inserter(postgres.argv));
+    auto options = server_options();
+    options.insert(options.end(), {"--hot_standby=off", "--archive_mode=on", "--recovery_min_apply_delay=0",
+                                   "--restore_command=" + repository.restore_command(),
+                                   work ? "--recovery_target_action=promote" : "--recovery_target_action=shutdown"});
+    std::ranges::copy(target_options(plan), std::back_inserter(options));
+    auto postgres = scratch().invocation(options);
     postgres.silence = longest_silence;
 
     bool is_stopping = false;
@@ -264,12 +232,12 @@ Result<void> SideCopy::run_server(const Repository& repository, const std::optio
         if (is_stopping) return {};
         if (free_bytes_at(path_ + "/pg_wal") < least_free_bytes)
             return fail("the disk of " + path_ + " is nearly full");
-        if (!accepts_connections(path_)) return watch ? watch() : Result<void>{};
+        if (!scratch().accepts_connections()) return watch ? watch() : Result<void>{};
         // PostgreSQL 12 is promoted at the end of the archive, even before its target. Later versions fail there.
         if (!work) return fail("recovery ended before " + describe(plan.value().target));
 
         is_stopping = true;
-        return work(*server).and_then([this] { return signal_stop("fast"); });
+        return work(login()).and_then([this] { return scratch().request_shutdown("fast"); });
     });
 
     auto is_gone = end_processes();
@@ -280,33 +248,18 @@ Result<void> SideCopy::run_server(const Repository& repository, const std::optio
 
 Result<node::HostServer> SideCopy::start() const {
     // Also for whoever starts it by hand.
-    auto server =
-        server::set_parameters(path_, {{"archive_mode", "off"}}).and_then([this] { return private_server(); });
-    if (!server) return server;
-    auto postgres = postgres_for(*server);
-    postgres.detached_children = true;
-    auto launched = launch(postgres);
-    if (!launched) return fail(launched.error());
-
-    const SystemClock clock;
-    for (const auto deadline = clock.now() + 60s; clock.now() < deadline && !launched->ended();
-         std::this_thread::sleep_for(50ms))
-        if (accepts_connections(path_)) return server;
-    return fail("the copy did not start: " + recovery_failure(server::log_tail(postgres.log_file)),
-                "see " + postgres.log_file);
+    return server::set_parameters(path_, {{"archive_mode", "off"}})
+        .and_then([this] { return scratch().start(server_options(), server::ScratchServer::Lifetime::until_stopped); })
+        .map([this] { return login(); });
 }
 
 bool SideCopy::is_running() const {
-    return accepts_connections(path_) && !server::refuse_if_running(files());
-}
-
-Result<void> SideCopy::signal_stop(const std::string& mode) const {
-    return run_program(
-        server::installed_program(files_.bin_dir, "pg_ctl", {"stop", "--no-wait", "-m", mode, "-D", path_}));
+    return scratch().accepts_connections() && !server::refuse_if_running(files());
 }
 
 Result<void> SideCopy::stop() const {
-    return is_running() ? signal_stop("immediate").and_then([this] { return end_processes(); }) : Result<void>{};
+    return is_running() ? scratch().request_shutdown("immediate").and_then([this] { return end_processes(); })
+                        : Result<void>{};
 }
 
 // Of a server whose worker was killed. They end by themselves once they miss the postmaster.

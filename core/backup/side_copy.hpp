@@ -1,8 +1,8 @@
 #pragma once
-// A copy of the data beside the data directory: restored from the repository, and recovered by a server that only pgcm
-// can reach. That server archives nothing and runs no background workers. Each call blocks.
+// A copy of the data beside the data directory: restored from the repository, and recovered by a scratch server.
+// Each call blocks.
 #include "backup/plan.hpp"
-#include "server/data_directory/data_directory.hpp"
+#include "server/scratch_server.hpp"
 
 namespace pgcm::backup {
 
@@ -49,14 +49,15 @@ class SideCopy {
     Tablespaces places_for(const Tablespaces& tablespaces, const std::string& stamp) const;
     Result<void> check_tablespace_links(const Tablespaces& places) const;
     Result<void> prepare_recovery() const;
-    Result<node::HostServer> private_server() const;
-    Invocation postgres_for(const node::HostServer& server) const;
+    int version() const { return server::major_version(path_).value_or(0); }
+    server::ScratchServer scratch() const { return {files(), version(), work_dir_}; }
+    node::HostServer login() const { return node::scratch_login(files(), version(), work_dir_, owner_name(path_)); }
+    server::ServerOptions server_options() const;
     using Ready = std::function<Result<void>(const node::HostServer&)>;
     Result<void> replay(const Repository& repository, const std::optional<RestorePlan>& plan, const Ready& work,
                         const Watch& watch) const;
     Result<void> run_server(const Repository& repository, const std::optional<RestorePlan>& plan, const Ready& work,
                             const Watch& watch) const;
-    Result<void> signal_stop(const std::string& mode) const;
     Result<void> end_processes() const;
 
     server::ServerFiles files_;

@@ -53,6 +53,16 @@ boost::asio::awaitable<postgres::Answer<Table>> connect_and_query(Conninfo conni
     co_return std::move(tables->back());
 }
 
+HostServer server_in(const std::string& data_dir, const std::string& bin_dir, int version) {
+    HostServer server;
+    server.version = std::to_string(version);
+    server.data_dir = data_dir;
+    server.bin_dir = bin_dir;
+    // Under sudo, the default is still root's name after the command has changed to the agent's user.
+    if (auto owner = owner_name(data_dir); !owner.empty()) server.owner = std::move(owner);
+    return server;
+}
+
 }  // namespace
 
 int read_postmaster_pid(HostServer& server) {
@@ -68,16 +78,19 @@ int read_postmaster_pid(HostServer& server) {
     return pid;
 }
 
+HostServer scratch_login(const server::ServerFiles& files, int version, const std::string& work_dir,
+                         const std::string& superuser) {
+    auto server = server_in(files.data_dir, files.bin_dir, version);
+    server.socket_dir = work_dir;
+    server.superuser.set("user", superuser);
+    return server;
+}
+
 Result<HostServer> running_server(const std::string& data_dir, const std::string& bin_dir) {
     const auto version = server::major_version(data_dir);
     if (!version) return fail(version.error());
 
-    HostServer server;
-    server.version = std::to_string(*version);
-    server.data_dir = data_dir;
-    server.bin_dir = bin_dir;
-    // Under sudo, the default is still root's name after the command has changed to the agent's user.
-    if (auto owner = owner_name(data_dir); !owner.empty()) server.owner = std::move(owner);
+    auto server = server_in(data_dir, bin_dir, *version);
     if (read_postmaster_pid(server) == 0) return fail("the server in " + data_dir + " is not running", "pgcm status");
     return find_superuser(server, {}).map([&] { return server; });
 }

@@ -2,6 +2,7 @@
 // A server of this host, and SQL as its superuser. Each call blocks, and has a session of its own.
 #include "os/files.hpp"
 #include "postgres/session.hpp"
+#include "server/data_directory/data_directory.hpp"
 
 namespace pgcm::node {
 
@@ -31,6 +32,9 @@ struct HostServer {
 // Returns the pid of its postmaster, or 0.
 int read_postmaster_pid(HostServer& server);
 
+// A server::ScratchServer, which has its socket in `work_dir`.
+HostServer scratch_login(const server::ServerFiles& files, int version, const std::string& work_dir,
+                         const std::string& superuser);
 // After find_superuser(). Error: it does not run, or rejects the superuser.
 Result<HostServer> running_server(const std::string& data_dir, const std::string& bin_dir);
 

@@ -8,6 +8,7 @@
 #include "os/process.hpp"
 #include "postgres/conninfo.hpp"
 #include "postgres/libpq_variables.hpp"
+#include "server/data_directory/control_data.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -65,7 +66,7 @@ Result<Installation> find_installation(const std::string& version, const std::st
 
 Invocation installed_program(const std::string& bin_dir, const std::string& name,
                              const std::vector<std::string>& arguments) {
-    auto invocation = program({bin_dir + "/" + name});
+    auto invocation = program({tool(bin_dir, name)});
     invocation.argv.insert(invocation.argv.end(), arguments.begin(), arguments.end());
     for (const auto& variable : postgres::all_libpq_variables()) invocation.environment.emplace_back(variable, "");
     invocation.environment.emplace_back("PGDATA", "");

@@ -39,9 +39,17 @@ std::string pg_upgrade_failure(const Outcome& outcome, const std::vector<std::st
     return output::printable(text.substr(0, 3 * longest_excerpt));
 }
 
+// A background worker or an event trigger could change a table, which no standby would learn of.
+server::ServerOptions private_server_options(const Copy& copy, const std::string& work_dir) {
+    auto options = server::trusting_options(work_dir);
+    std::ranges::copy(server::isolating_options(copy.version), std::back_inserter(options));
+    if (!copy.paths.config_file.empty()) options.push_back("--config_file=" + copy.paths.config_file);
+    return options;
+}
+
 Result<void> pg_upgrade(const Copy& from, const Copy& to, const std::string& work_dir,
                         std::vector<std::string> arguments, std::vector<std::string> new_options) {
-    auto done = prepare_work_dir(work_dir).and_then([&] { return allow_binary_upgrade(to); });
+    auto done = server::prepare_work_dir(work_dir).and_then([&] { return allow_binary_upgrade(to); });
     if (!done) return done;
 
     const auto old_options = private_server_options(from, work_dir);
@@ -76,32 +84,8 @@ Result<std::string> configured_value(const Copy& copy, const std::string& name) 
     return output_of(invocation).map([](const std::string& text) { return boost::trim_copy(text); });
 }
 
-Result<void> prepare_work_dir(const std::string& work_dir) {
-    auto done = remove_tree(work_dir);
-    if (done) done = make_directory(work_dir);
-    return done.and_then([&] { return write_unsynced(work_dir + "/pg_hba.conf", "local all all trust\n"); });
-}
-
-// A background worker or an event trigger could change a table, which no standby would learn of.
-std::vector<std::string> private_server_options(const Copy& copy, const std::string& work_dir) {
-    std::vector<std::string> options{"--external_pid_file=",
-                                     "--ssl=off",
-                                     "--max_worker_processes=0",
-                                     "--logging_collector=off",
-                                     "--synchronous_standby_names=",
-                                     "--default_transaction_read_only=off",
-                                     "--hba_file=" + work_dir + "/pg_hba.conf"};
-    if (!copy.paths.config_file.empty()) options.push_back("--config_file=" + copy.paths.config_file);
-    if (has_login_triggers(copy.version)) options.emplace_back("--event_triggers=off");
-    return options;
-}
-
 std::string without_event_triggers(const Copy& copy) {
-    return has_login_triggers(copy.version) ? " -c event_triggers=off" : "";
-}
-
-std::vector<std::string> small_server_options() {
-    return {"--shared_buffers=32MB", "--huge_pages=off"};
+    return server::has_login_triggers(copy.version) ? " -c event_triggers=off" : "";
 }
 
 Result<void> allow_binary_upgrade(const Copy& copy) {
@@ -171,7 +155,7 @@ Result<void> check_pg_upgrade(const Copy& from, const Copy& to, const std::strin
                               const std::string& work_dir) {
     return running_server(from).and_then([&](const node::HostServer& server) {
         return pg_upgrade(from, to, work_dir, {"--check", "--username=" + superuser, "--old-port=" + server.port},
-                          small_server_options());
+                          server::small_server_options);
     });
 }
 

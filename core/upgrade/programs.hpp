@@ -1,24 +1,15 @@
 #pragma once
 // Runs PostgreSQL's programs for an upgrade. All of it blocks.
-#include "server/programs.hpp"
+#include "server/scratch_server.hpp"
 #include "upgrade/survey.hpp"
 
 namespace pgcm::upgrade {
 
-constexpr bool has_login_triggers(int version) {
-    return version >= 17;
-}
-
 // The value that a start of that copy would give the parameter, from its files or from its build.
 Result<std::string> configured_value(const Copy& copy, const std::string& name);
 
-// Creates an empty directory for the socket of a server that only pg_upgrade or a check uses, and its pg_hba.conf.
-Result<void> prepare_work_dir(const std::string& work_dir);
-std::vector<std::string> private_server_options(const Copy& copy, const std::string& work_dir);
 // For PGOPTIONS, which overrides the settings of a database or a role. Empty if that version has no login triggers.
 std::string without_event_triggers(const Copy& copy);
-// Beside the running server, which has the memory.
-std::vector<std::string> small_server_options();
 
 // PostgreSQL 17.0 to 17.5 does not start for pg_upgrade while a configuration file limits this.
 inline constexpr std::string_view binary_upgrade_obstacle = "max_slot_wal_keep_size";

@@ -14,7 +14,6 @@
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/programs.hpp"
-#include "upgrade/trial_server.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -50,7 +49,7 @@ class Rehearser {
           running_(std::move(running)),
           check_(check),
           copy_(trial_copy(rehearsal)),
-          trial_(copy_, rehearsal.work_dir, rehearsal.survey.superuser) {}
+          trial_(trial_files(), copy_.version, rehearsal.work_dir) {}
 
     Result<void> run() {
         auto done = create_copy();
@@ -73,6 +72,13 @@ class Rehearser {
             copy.paths.config_file =
                 rehearsal.scratch + (has_own_config_dir(real) ? "/etc/" : "/data/") + base_name(file);
         return copy;
+    }
+
+    server::ServerFiles trial_files() const {
+        return {copy_.paths.data_dir, copy_.paths.bin_dir, copy_.paths.config_file, ""};
+    }
+    HostServer trial_login() const {
+        return node::scratch_login(trial_files(), copy_.version, given_.work_dir, given_.survey.superuser);
     }
 
     Result<void> timed(const std::function<Result<void>()>& work) {
@@ -124,8 +130,10 @@ class Rehearser {
         return refuse("in " + (is_absolute(host) ? host : running_.socket_dir), "unix_socket_directories");
     }
 
-    Result<void> start(const std::vector<std::string>& options) {
-        const auto started = prepare_work_dir(given_.work_dir).and_then([&] { return trial_.start(options); });
+    Result<void> start(server::ServerOptions options) {
+        options.emplace_back("--fsync=off");
+        options.emplace_back("--archive_mode=off");
+        const auto started = server::prepare_work_dir(given_.work_dir).and_then([&] { return trial_.start(options); });
         if (started) return {};
         return fail(ErrorCode::refused,
                     fmt::format("PostgreSQL {} does not start with this configuration: {}", copy_.version,
@@ -141,7 +149,7 @@ class Rehearser {
     }
 
     Result<void> start_as_pg_upgrade_does() {
-        auto options = private_server_options(copy_, given_.work_dir);
+        auto options = server::trusting_options(given_.work_dir);
         options.emplace_back("-b");
         return allow_binary_upgrade(copy_).and_then([&] { return start(options); });
     }
@@ -155,7 +163,7 @@ class Rehearser {
     }
 
     Result<void> find_extensions() {
-        const auto available = values_by_name(trial_.server(), "SELECT name, '' FROM pg_available_extensions");
+        const auto available = values_by_name(trial_login(), "SELECT name, '' FROM pg_available_extensions");
         if (!available) return fail(available.error());
         for (const auto& name : given_.survey.extensions)
             if (!available->contains(name)) check_.missing_extensions.push_back(name);
@@ -178,7 +186,7 @@ class Rehearser {
     Result<void> compare_settings() {
         const auto before = values_by_name(running_, file_settings_sql);
         if (!before) return fail(before.error());
-        const auto after = values_by_name(trial_.server(), file_settings_sql);
+        const auto after = values_by_name(trial_login(), file_settings_sql);
         if (!after) return fail(after.error());
 
         std::vector<std::string> changed;
@@ -199,7 +207,7 @@ class Rehearser {
     Result<void> report_new_defaults(const ValuesByName& configured) {
         const auto before = values_by_name(running_, defaults_sql);
         if (!before) return fail(before.error());
-        const auto after = values_by_name(trial_.server(), defaults_sql);
+        const auto after = values_by_name(trial_login(), defaults_sql);
         if (!after) return fail(after.error());
 
         std::vector<std::string> changes;
@@ -232,7 +240,7 @@ class Rehearser {
         if (!done) return done;
 
         const auto* const other_database = database == "template1" ? "postgres" : "template1";
-        std::vector<std::string> arguments{conninfo_of(trial_.server(), superuser, other_database), "--create",
+        std::vector<std::string> arguments{conninfo_of(trial_login(), superuser, other_database), "--create",
                                            "--exit-on-error", "--verbose", dump};
         if (database == "template1" || database == "postgres") arguments.emplace_back("--clean");
         return run_tool("pg_restore", arguments);
@@ -244,7 +252,7 @@ class Rehearser {
                         {conninfo_of(running_, given_.survey.superuser, "postgres"), "--roles-only", "--binary-upgrade",
                          "--quote-all-identifiers", "--no-role-passwords", "--no-sync", "--file=" + script})
             .and_then([&] { return read_file(script); })
-            .and_then([this](const auto& text) { return run_psql_script(trial_.server(), text.value_or("")); });
+            .and_then([this](const auto& text) { return run_psql_script(trial_login(), text.value_or("")); });
     }
 
     Result<void> restore_schema() const {
@@ -267,7 +275,7 @@ class Rehearser {
     HostServer running_;
     NodeCheck& check_;
     Copy copy_;
-    TrialServer trial_;
+    server::ScratchServer trial_;
 };
 
 }  // namespace

@@ -268,7 +268,7 @@ Result<void> check_fits_seed(const Seed& seed, const server::ControlData& stoppe
 
 Result<std::string> fill_from_seed(const Seed& seed, const ReadRemote& read, const Copy& from, const Copy& to,
                                    FileTransfer method) {
-    if (!seed.is_proven && has_login_triggers(from.version))
+    if (!seed.is_proven && server::has_login_triggers(from.version))
         return fail("the primary's release of pgcm lets login triggers write during pg_upgrade");
     auto done = compare_relations(seed, from).and_then([&] { return create_directories(seed, from, to); });
     if (!done) return fail(done.error());

@@ -13,6 +13,7 @@
 #include "output/units.hpp"
 #include "server/data_directory/control_data.hpp"
 #include "server/data_directory/server_error.hpp"
+#include "server/scratch_server.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -94,35 +95,23 @@ class StartTest {
         return {};
     }
 
-    Result<Outcome> run_postgres(const std::vector<std::string>& options,
-                                 const std::vector<std::string>& settings) const {
-        Invocation postgres;
-        postgres.argv = {tool(server_.bin_dir, "postgres")};
-        postgres.argv.insert(postgres.argv.end(), options.begin(), options.end());
-        const auto config_file =
-            server_.config_file.empty() ? server_.data_dir + "/postgresql.conf" : server_.config_file;
-        postgres.argv.insert(postgres.argv.end(), {"-D", directory_, "-c", "config_file=" + config_file, "-c",
-                                                   "data_directory=" + directory_});
-        for (const auto& setting : settings) postgres.argv.insert(postgres.argv.end(), {"-c", setting});
-        postgres.timeout = test_start_timeout;
-        postgres.c_locale = postgres.plain_rights = true;
+    std::string config_file() const {
+        return server_.config_file.empty() ? server_.data_dir + "/postgresql.conf" : server_.config_file;
+    }
 
+    static Result<Outcome> run_postgres(Invocation postgres) {
+        postgres.timeout = test_start_timeout;
+        postgres.plain_rights = true;
+        postgres.log_file.clear();
         auto outcome = wait_for(postgres);
         if (outcome && (outcome->timed_out || outcome->signal != 0)) return fail(to_error(*outcome, postgres));
         return outcome;
     }
 
     Result<std::string> start_postmaster() const {
-        // It shares no file, port or large memory with the running server, and starts no extension's worker.
-        std::vector<std::string> settings{"listen_addresses=",        "unix_socket_directories=.",
-                                          "external_pid_file=pid",    "logging_collector=off",
-                                          "log_destination=stderr",   "lc_messages=C",
-                                          "log_min_messages=warning", "shared_buffers=1MB",
-                                          "huge_pages=off",           "max_worker_processes=0"};
-        constexpr int first_without_stats_collector = 15;
-        if (major_ < first_without_stats_collector) settings.emplace_back("stats_temp_directory=pg_stat_tmp");
-
-        const auto outcome = run_postgres({}, settings);
+        // The path of the directory may be too long for a socket.
+        const ScratchServer scratch{{directory_, server_.bin_dir, config_file(), ""}, major_, "."};
+        const auto outcome = run_postgres(scratch.invocation({"--shared_buffers=1MB"}));
         if (!outcome) return fail(outcome.error());
         const auto& log = outcome->errors;
         if (log.find("required WAL directory") != std::string::npos) return "";
@@ -147,7 +136,9 @@ class StartTest {
     }
 
     std::string setting(const std::string& name) const {
-        const auto outcome = run_postgres({"-C", name}, {});
+        const auto outcome = run_postgres(installed_program(
+            server_.bin_dir, "postgres",
+            {"-C", name, "-D", directory_, "--config_file=" + config_file(), "--data_directory=" + directory_}));
         return outcome && outcome->ok() ? outcome->output.substr(0, outcome->output.find('\n')) : "";
     }
 
