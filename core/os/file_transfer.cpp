@@ -6,6 +6,7 @@
 
 #include "os/files.hpp"
 #include "os/sync.hpp"
+#include "os/tree.hpp"
 
 namespace pgcm {
 
@@ -27,12 +28,18 @@ Result<void> transfer_file_unsynced(const std::string& from, const std::string& 
 }
 
 Result<void> copy_durably(const std::string& from, const std::string& to) {
-    std::error_code error;
-    std::filesystem::copy(from, to, std::filesystem::copy_options::recursive, error);
-    if (!error && std::filesystem::is_regular_file(to, error))
-        std::filesystem::last_write_time(to, std::filesystem::last_write_time(from, error), error);
-    if (error) return fail(fmt::format("cannot copy {} to {}: {}", from, to, error.message()));
-    return sync_tree(to);
+    const auto copy = [&](const TreeEntry& entry) -> Result<void> {
+        const auto target = to + entry.below;
+        auto error = refusal(entry.path, to_read);
+        if (error) return fail(system_error("cannot copy", entry.path, error.value()));
+        if (entry.facts.kind == FileKind::directory) return make_directory_unsynced(target, entry.facts.ownership.mode);
+        return transfer_file_unsynced(entry.path, target, FileTransfer::copy).map([&] {
+            std::filesystem::last_write_time(target, std::filesystem::last_write_time(entry.path, error), error);
+        });
+    };
+    if (const auto facts = facts_of(from); !facts)
+        return fail(system_error("cannot copy", from, facts.error().value()));
+    return walk_tree(from, {.follows = is_link, .visit = copy}).and_then([&] { return sync_tree(to); });
 }
 
 std::string existing_parent(std::string path) {

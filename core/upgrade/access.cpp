@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "os/file_access.hpp"
+#include "os/tree.hpp"
 #include "server/data_directory/used_places.hpp"
 
 namespace pgcm::upgrade {
@@ -12,19 +13,15 @@ constexpr std::uint32_t group_directory_mode = 0750, group_file_mode = 0640, inh
 
 // A clone's server is already running, and may remove a file meanwhile.
 Result<void> open_to_group(const std::string& path, const Ownership& place, AccessSync sync) {
-    const auto set_mode_to = [&](std::uint32_t mode) {
+    const auto is_file = [](const TreeEntry& entry) { return entry.facts.kind == FileKind::regular; };
+    const auto open = [&](const TreeEntry& entry) -> Result<void> {
+        if (!is_file(entry) && entry.facts.kind != FileKind::directory) return {};
+        const auto mode = is_file(entry) ? group_file_mode : group_directory_mode | (place.mode & inherits_group);
         const Ownership wanted{.group = place.group, .mode = mode};
-        return sync == AccessSync::each_file ? set_access(path, wanted)
-                                             : set_access_unsynced(path, wanted).map([](bool) {});
+        return sync == AccessSync::each_file ? set_access(entry.path, wanted)
+                                             : set_access_unsynced(entry.path, wanted).map([](bool) {});
     };
-    const auto kind = facts_of(path, Links::themselves).value_or(FileFacts{}).kind;
-    if (kind == FileKind::regular) return set_mode_to(group_file_mode);
-    if (kind != FileKind::directory) return {};
-
-    if (auto set = set_mode_to(group_directory_mode | (place.mode & inherits_group)); !set) return set;
-    for (const auto& name : names_in(path).value_or(Paths{}))
-        if (auto opened = open_to_group(fmt::format("{}/{}", path, name), place, sync); !opened) return opened;
-    return {};
+    return walk_tree(path, {.visit = open});
 }
 
 // A site's own files keep their modes: the server rejects a TLS key that its group may read.

@@ -10,6 +10,7 @@
 #include "os/file_access.hpp"
 #include "os/files.hpp"
 #include "os/process.hpp"
+#include "os/tree.hpp"
 #include "server/data_directory/used_places.hpp"
 #include "server/programs.hpp"
 #include "upgrade/access.hpp"
@@ -44,42 +45,49 @@ bool is_generated(const std::string& name) {
            std::ranges::any_of(endings, [&](auto ending) { return name.ends_with(ending); });
 }
 
+// Whether an entry of a data directory may be the site's configuration, rather than data.
+bool may_be_site_file(const TreeEntry& entry) {
+    if (entry.below.empty()) return true;
+    if (is_generated(base_name(entry.path))) return false;
+    if (entry.facts.kind == FileKind::directory)
+        return !is_mount_point(entry.path) && !exists(entry.path + "/PG_VERSION").value_or(false);
+    return entry.facts.size <= largest_configuration || server::is_configuration(entry.path);
+}
+
 class CarryOver {
   public:
     CarryOver(const Copy& from, const Copy& to) : from_(from), to_(to) {}
 
     // A setting or an include directive may name any file, so all that could be configuration is copied.
     Result<void> copy_directory(const std::string& source, const std::string& target, bool is_data) const {
-        const auto names = names_in(source);
-        if (!names) return fail(names.error());
-        auto done = create_directory_like(target, source);
-        for (const auto& name : *names)
-            if (done && !(is_data && is_generated(name)))
-                done = copy_entry(fmt::format("{}/{}", source, name), fmt::format("{}/{}", target, name), is_data);
-        return done;
+        if (const auto error = refusal(source, to_read))
+            return fail(system_error("cannot read", source, error.value()));
+        // The server runs as this user, so it does not read an unreadable file either.
+        const auto is_wanted = [&](const TreeEntry& entry) {
+            return !refusal(entry.path, to_read) && (!is_data || may_be_site_file(entry));
+        };
+        // The new version may need other paths and parameters in its configuration files than the old one.
+        const auto is_copied_through = [this](const std::string& link) {
+            const bool is_edited =
+                link.ends_with(".conf") || link.ends_with("/conf.d") || link == from_.paths.config_file;
+            return is_edited || !leads_outside(link);
+        };
+        const auto copy = [&](const TreeEntry& entry) {
+            const bool stays_link = is_link(entry.path) && !is_copied_through(entry.path);
+            return stays_link ? copy_link(entry.path, target + entry.below)
+                              : copy_entry(entry.path, entry.facts, target + entry.below);
+        };
+        return walk_tree(source, {.includes = is_wanted, .follows = is_copied_through, .visit = copy});
     }
 
-    Result<void> copy_entry(const std::string& source, const std::string& target, bool is_data) const {
-        const auto facts = facts_of(source);
-        // The server runs as this user, so it does not read such a file either.
-        if (!facts || refusal(source, to_read)) return {};
-        // The new version may need other paths and parameters in its configuration files than the old one.
-        const bool is_edited =
-            source.ends_with(".conf") || source.ends_with("/conf.d") || source == from_.paths.config_file;
-        if (leads_outside(source) && !is_edited) return copy_link(source, target);
-
-        if (facts->kind == FileKind::directory) {
-            const bool holds_data = is_mount_point(source) || exists(source + "/PG_VERSION").value_or(false);
-            const bool is_loop = is_link(source) && is_within(resolved_path(parent_of(source)), resolved_path(source));
-            return is_loop || (is_data && holds_data) ? Result<void>{} : copy_directory(source, target, is_data);
-        }
-        const bool is_small = facts->size <= largest_configuration || server::is_configuration(source);
-        if (facts->kind != FileKind::regular || (is_data && !is_small)) return {};
+    Result<void> copy_entry(const std::string& source, const FileFacts& facts, const std::string& target) const {
+        if (facts.kind == FileKind::directory) return create_directory_like(target, source);
+        if (facts.kind != FileKind::regular) return {};
 
         // The server accepts a key that its group may read only from root, and the copy belongs to the server's user.
         const bool changes_owner = owner_name(source) != user_name();
-        const bool is_public = (facts->ownership.mode & 0004U) != 0;
-        auto access = facts->ownership;
+        const bool is_public = (facts.ownership.mode & 0004U) != 0;
+        auto access = facts.ownership;
         if (changes_owner && !is_public) access.mode = 0600;
         return copy_file(source, target, access.mode).and_then([&] { return set_access(target, access); });
     }
@@ -197,23 +205,20 @@ std::string with_new_paths(const std::string& text, const Copy& from, const Copy
 }
 
 Result<void> copy_site_files(const std::string& source, const std::string& target) {
-    auto done = create_directory_like(target, source);
-    for (const auto& name : names_in(source).value_or(Paths{})) {
-        const auto from = fmt::format("{}/{}", source, name), to = fmt::format("{}/{}", target, name);
-        const auto facts = facts_of(from, Links::themselves);
+    const auto is_wanted = [](const TreeEntry& entry) {
         // A clone keeps the configuration, the links, and what the server's user cannot write.
         const bool is_kept_anyway =
-            server::is_configuration(name) || is_link(from) || refusal(from, to_read | to_write);
-        if (!done || !facts || is_generated(name) || is_kept_anyway) continue;
-
-        const bool holds_data = is_mount_point(from) || exists(from + "/PG_VERSION").value_or(false);
-        if (facts->kind == FileKind::directory && !holds_data) done = copy_site_files(from, to);
-        if (facts->kind == FileKind::regular && facts->size <= largest_configuration)
-            done = read_file(from).and_then([&](const std::optional<std::string>& text) {
-                return write_file(to, text.value_or(""), std::nullopt, facts->ownership.mode);
-            });
-    }
-    return done;
+            server::is_configuration(base_name(entry.path)) || refusal(entry.path, to_read | to_write);
+        return entry.below.empty() || (may_be_site_file(entry) && !is_kept_anyway);
+    };
+    const auto copy = [&](const TreeEntry& entry) -> Result<void> {
+        if (entry.facts.kind == FileKind::directory) return create_directory_like(target + entry.below, entry.path);
+        if (entry.facts.kind != FileKind::regular) return {};
+        return read_file(entry.path).and_then([&](const std::optional<std::string>& text) {
+            return write_file(target + entry.below, text.value_or(""), std::nullopt, entry.facts.ownership.mode);
+        });
+    };
+    return walk_tree(resolved_path(source), {.includes = is_wanted, .visit = copy});
 }
 
 Result<std::vector<std::string>> carry_over_configuration(const Copy& from, const Copy& to,

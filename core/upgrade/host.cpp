@@ -3,9 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <filesystem>
-#include <thread>
-
 #include "node/blocking_server.hpp"
 #include "node/state_store.hpp"
 #include "node/workers.hpp"
@@ -14,6 +11,7 @@
 #include "os/blocking.hpp"
 #include "os/clock.hpp"
 #include "os/files.hpp"
+#include "os/tree.hpp"
 #include "server/data_directory/used_places.hpp"
 #include "upgrade/access.hpp"
 #include "upgrade/carry_over.hpp"
@@ -65,20 +63,21 @@ Result<Paths> remove_or_empty(const std::string& directory, const Paths& in_use)
 }
 
 // On the file systems of that copy's data directory and tablespaces.
-bool has_space_for_second(const Copy& copy) try {
+bool has_space_for_second(const Copy& copy) {
     auto places = tablespace_directories(copy.paths.data_dir, copy.version);
     places.push_back(copy.paths.data_dir);
 
     std::map<std::uint64_t, std::uint64_t> needed;
     for (const auto& place : places) {
         auto& bytes = needed[file_system_of(place)];
-        for (const auto& entry : std::filesystem::recursive_directory_iterator{place})
-            if (entry.is_regular_file()) bytes += entry.file_size() + entry.file_size() / 10;
+        const auto count = [&](const TreeEntry& entry) -> Result<void> {
+            bytes += entry.facts.size + entry.facts.size / 10;
+            return {};
+        };
+        if (!walk_tree(resolved_path(place), {.visit = count})) return true;  // a doubt is no reason to delete
     }
     return std::ranges::all_of(
         places, [&](const std::string& place) { return free_bytes_at(place) >= needed[file_system_of(place)]; });
-} catch (const std::filesystem::filesystem_error&) {
-    return true;  // an earlier attempt has removed it, and a doubt is no reason to delete
 }
 
 asio::awaitable<Result<OperationReport>> clone_from(const config::Config& config, NodeName source, bool is_standby) {

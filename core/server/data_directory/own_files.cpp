@@ -8,6 +8,7 @@
 
 #include "os/file_transfer.hpp"
 #include "os/files.hpp"
+#include "os/tree.hpp"
 #include "server/data_directory/used_places.hpp"
 
 namespace pgcm::server {
@@ -116,27 +117,24 @@ Result<void> link_or_copy(const std::string& from, const std::string& to, const 
 }
 
 Result<void> duplicate(const std::string& from, const std::string& to, OwnKind kind) {
-    const auto facts = pgcm::facts_of(from, Links::themselves);
-    if (!facts) return {};
-    if (is_link(from)) {
-        std::error_code error;
-        const auto target = std::filesystem::read_symlink(from, error);
-        if (error) return fail(system_error("cannot read the symbolic link", from, error.value()));
-        return make_symlink(target.string(), to);
-    }
-    if (facts->kind == FileKind::regular) {
-        const auto copied = link_or_copy(from, to, *facts, kind);
+    const auto is_wanted = [](const TreeEntry& entry) { return base_name(entry.path) != "lost+found"; };
+    const auto copy = [&](const TreeEntry& entry) -> Result<void> {
+        if (is_link(entry.path)) {
+            std::error_code error;
+            const auto target = std::filesystem::read_symlink(entry.path, error);
+            if (error) return fail(system_error("cannot read the symbolic link", entry.path, error.value()));
+            return make_symlink(target.string(), to + entry.below);
+        }
+        if (entry.facts.kind == FileKind::directory) return make_directory(to + entry.below);
+        if (entry.facts.kind != FileKind::regular) return {};
+        const auto copied = link_or_copy(entry.path, to + entry.below, entry.facts, kind);
         return kind == OwnKind::log ? Result<void>{} : copied;  // a log is not worth a failed rejoin
-    }
-    if (facts->kind != FileKind::directory || base_name(from) == "lost+found") return {};
-
-    auto done = make_directory(to);
-    auto names = names_in(from).value_or(Paths{});
-    std::ranges::reverse(names);
-    for (const auto& name : names)
-        if (done) done = duplicate(fmt::format("{}/{}", from, name), fmt::format("{}/{}", to, name), kind);
-    (void)set_mode(to, facts->ownership.mode);
-    return done.and_then([&] { return sync_directory(to); });
+    };
+    const auto complete = [&](const TreeEntry& directory) {
+        (void)set_mode(to + directory.below, directory.facts.ownership.mode);
+        return sync_directory(to + directory.below);
+    };
+    return walk_tree(from, {.includes = is_wanted, .visit = copy, .leave = complete, .last_names_first = true});
 }
 
 // The log directory may be a mount point.
@@ -193,13 +191,11 @@ void read_configuration(const std::string& path, std::map<std::string, std::stri
         if (name.ends_with(".conf")) read_configuration(fmt::format("{}/{}", path, name), texts);
 }
 
-void make_writable(const std::string& path) {
-    const auto facts = pgcm::facts_of(path, Links::themselves);
-    if (!facts || is_link(path)) return;
-    // pg_rewind reports a file that it cannot write.
-    if ((facts->ownership.mode & 0200U) == 0) (void)set_mode(path, facts->ownership.mode | 0200U);
-    if (facts->kind == FileKind::directory)
-        for (const auto& name : names_in(path).value_or(Paths{})) make_writable(fmt::format("{}/{}", path, name));
+// pg_rewind reports a file that it still cannot write.
+Result<void> make_writable(const TreeEntry& entry) {
+    if (const auto mode = entry.facts.ownership.mode; (mode & 0200U) == 0 && !is_link(entry.path))
+        (void)set_mode(entry.path, mode | 0200U);
+    return {};
 }
 
 Paths data_roots(const std::string& data_dir) {
@@ -228,7 +224,7 @@ Result<void> set_own_files_aside(const ServerFiles& place) {
         if (auto made = path.ends_with('/') ? make_directory(path) : write_file(path, text); !made) return made;
 
     remove_empty_lost_and_found(place.data_dir);
-    for (const auto& root : data_roots(place.data_dir)) make_writable(resolved_path(root));
+    for (const auto& root : data_roots(place.data_dir)) (void)walk_tree(resolved_path(root), {.visit = make_writable});
     return {};
 }
 
