@@ -31,7 +31,7 @@ pgcm_room(operation node)
 pgcm_room(commands  operation)
 pgcm_room(bootstrap commands)
 pgcm_room(upgrade   commands)
-pgcm_room(backup    upgrade bootstrap)
+pgcm_room(backup    bootstrap)
 target_link_libraries(pgcm_etcd PRIVATE OpenSSL::SSL OpenSSL::Crypto)
 
 pgcm_embed_commit()
@@ -43,8 +43,8 @@ else()
     list(APPEND cmd_sources cmake/arc4random.cpp)
 endif()
 add_executable(pgcm ${cmd_sources})
-target_link_libraries(pgcm PRIVATE pgcm_agent pgcm_backup pgcm_bootstrap pgcm_commands pgcm_preflight pgcm_commit
-    CLI11::CLI11)
+target_link_libraries(pgcm PRIVATE pgcm_agent pgcm_backup pgcm_bootstrap pgcm_commands pgcm_preflight pgcm_upgrade
+    pgcm_commit CLI11::CLI11)
 target_compile_definitions(pgcm PRIVATE PGCM_VERSION="${PROJECT_VERSION}")
 set_target_properties(pgcm PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 # Starting is most of what a short command costs: libstdc++ as a shared library has 4,000 symbols to be looked up then.

@@ -33,7 +33,7 @@ Result<int> show_operation(bool waits, const Options& options) {
     cluster.wait_until(waits ? config->command_timeout : 0ms,
                        [&](const View&) { return cluster.primary().has_value(); });
     const auto stored =
-        cluster.primary().and_then([&](const NodeName& primary) { return read_operation(cluster, primary); });
+        cluster.primary().and_then([&](const NodeName& primary) { return cluster.read_operation(primary); });
     if (!stored) return fail(stored.error());
     if (!*stored)
         return print(options.for_people() ? "no operation" : R"({"state":"none","schema":"pgcm.planned_operation/1"})");

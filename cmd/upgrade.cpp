@@ -4,7 +4,7 @@
 #include "commands/parameter.hpp"
 #include "exit.hpp"
 #include "operation/preconditions.hpp"
-#include "os/files.hpp"
+#include "operation/worker_host.hpp"
 #include "planned.hpp"
 #include "upgrade/command.hpp"
 
@@ -50,23 +50,25 @@ Result<int> run_upgrade(const UpgradeArguments& arguments, const Options& option
     if (!config) return fail(config.error());
 
     const auto agree = [&](const std::string& plan) { return agree_to_plan(plan, arguments.flags, options); };
-    const upgrade::CommandOptions wanted{arguments.flags.dry_run, progress(options), agree, !arguments.never_links};
+    const upgrade::CommandOptions wanted{{arguments.flags.dry_run, progress(options), agree}, !arguments.never_links};
     if (arguments.checks) return check_upgrade(*config, *target, wanted, options);
 
     // During an upgrade, --rollback and --abandon go to the local worker.
-    const bool goes_to_worker =
-        arguments.abandons || (arguments.rolls_back && upgrade::is_worker_needed(config->state_dir));
-    if (!goes_to_worker)
+    if (arguments.abandons)
+        return upgrade::abandon_upgrade(*config, arguments.rolls_back, wanted)
+            .and_then([&](const OperationReport& report) {
+                return tell(commands::CommandResult{{}, {}, "abandon the upgrade on " + config->local->str(), report},
+                            options);
+            });
+    if (!arguments.rolls_back || !operation::is_worker_needed(config->state_dir))
         if (auto locked = arguments.flags.lock_cluster(*config, "upgrade", operation::check_no_rebuild); !locked)
             return fail(locked.error());
 
-    const auto operation = arguments.abandons     ? upgrade::abandon_upgrade(*config, arguments.rolls_back, wanted)
-                           : arguments.rolls_back ? upgrade::roll_back(*config, wanted)
-                           : arguments.finishes   ? upgrade::finish_upgrade(*config, wanted)
-                                                  : upgrade::run_upgrade(*config, *target, wanted);
+    const auto operation = arguments.rolls_back ? upgrade::roll_back(*config, wanted)
+                           : arguments.finishes ? upgrade::finish_upgrade(*config, wanted)
+                                                : upgrade::run_upgrade(*config, *target, wanted);
     auto code = tell_operation(operation, arguments.flags.dry_run, options);
-    if (code && !arguments.finishes && !arguments.abandons && !arguments.flags.dry_run && options.for_people() &&
-        !options.quiet)
+    if (code && !arguments.finishes && !arguments.flags.dry_run && options.for_people() && !options.quiet)
         std::cerr
             << "Test your application and take a base backup. `pgcm upgrade --finish` then deletes the unused copy.\n";
     return code;

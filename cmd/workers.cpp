@@ -15,6 +15,8 @@
 #include "node/sql.hpp"
 #include "operation/blocking_cluster.hpp"
 #include "options.hpp"
+#include "upgrade/node_check.hpp"
+#include "upgrade/workers.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -25,13 +27,37 @@ Result<config::Config> node_configuration(const std::string& path) {
     return config;
 }
 
+// An order or a worker may remove a copy, and with it the proof of ancestry, before the repository knows of the
+// upgrade.
+Result<config::Config> with_upgrade_noted(const config::Config& config) {
+    const auto record = upgrade::load_record(config.state_dir).value_or(std::nullopt);
+    if (!record) return config;
+    return backup::link_upgraded_systems(config, {record->old_copy.paths.data_dir, record->new_copy.paths.data_dir})
+        .map([&] { return config; });
+}
+
+// Its check also covers the backups.
+Result<nlohmann::json> execute_upgrade_order(const config::Config& config, upgrade::Order order,
+                                             const nlohmann::json& arguments) {
+    auto answer = upgrade::execute_order(config, order, arguments);
+    if (!answer || order != upgrade::Order::check) return answer;
+
+    auto check = answer->get<upgrade::NodeCheck>();
+    const auto warning = backup::check_backup_tool(config, check.bin_dir);
+    if (!warning) check.problems.push_back(warning.error());
+    if (warning && !warning->empty()) check.warnings.push_back(*warning);
+    return nlohmann::json(check);
+}
+
 Result<int> answer_upgrade_order(const std::string& config_file) {
-    const auto answer = node_configuration(config_file).and_then([](const config::Config& config) {
-        return read_text("-", 1).and_then([&](const std::string& order) {
-            return backup::is_backup_order(order) ? backup::execute_backup_order(config, order)
-                                                  : backup::execute_upgrade_order(config, order);
+    const auto answer =
+        node_configuration(config_file).and_then(with_upgrade_noted).and_then([](const config::Config& config) {
+            return read_text("-", 1).and_then([&](const std::string& order) {
+                using operation::OrderHandler;
+                return operation::dispatch_order(
+                    config, order, {OrderHandler{backup::execute_order}, OrderHandler{execute_upgrade_order}});
+            });
         });
-    });
     const auto text = node::pack_result(answer);
     if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size())
         return fail("could not write to standard output");
@@ -39,8 +65,15 @@ Result<int> answer_upgrade_order(const std::string& config_file) {
 }
 
 Result<void> work_on_upgrade_or_restore(const config::Config& config) {
-    return backup::has_restore_record(config.state_dir) ? backup::work_on_restore(config)
-                                                        : backup::work_on_upgrade(config);
+    return operation::as_only_worker(config.state_dir, [&] {
+        if (backup::has_restore_record(config.state_dir)) return backup::work_on_restore(config);
+
+        (void)with_upgrade_noted(config);
+        auto upgraded = upgrade::work_on_upgrade(config);
+        const bool has_backups =
+            !backup::read_applied(config.state_dir).value_or(backup::StoredSettings{}).settings.is_off();
+        return upgraded && has_backups ? backup::wake_backup_worker(config.state_dir) : upgraded;
+    });
 }
 
 Result<void> update_local_privileges(const config::Config& config) {
@@ -61,7 +94,10 @@ std::optional<Result<int>> run_worker(std::string_view command, const std::strin
     if (command == node::upgrade_worker_command)
         return node_configuration(config_file).and_then(work_on_upgrade_or_restore).map(exit_code);
     if (command == node::backup_worker_command)
-        return node_configuration(config_file).and_then(backup::work_on_backups).map(exit_code);
+        return node_configuration(config_file)
+            .and_then(with_upgrade_noted)
+            .and_then(backup::work_on_backups)
+            .map(exit_code);
     if (command == node::privileges_command)
         return node_configuration(config_file).and_then(update_local_privileges).map(exit_code);
     if (command == node::upgrade_order_command) return answer_upgrade_order(config_file);

@@ -8,6 +8,7 @@
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
 #include "server/data_directory/data_directory.hpp"
+#include "server/operation_files.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -31,7 +32,7 @@ std::optional<Severity> severity_of_kept_copy(const std::string& marker) {
 
 Alerts check_host(const std::optional<NodeName>& node, const std::string& data_dir, const std::string& state_dir) {
     Alerts alerts;
-    if (const auto severity = severity_of_kept_copy(state_dir + "/upgrade.json"))
+    if (const auto severity = severity_of_kept_copy(server::upgrade_record_path(state_dir)))
         alerts.push_back({AlertCode::upgrade_unfinished, *severity, node, {}});
     if (const auto severity = severity_of_kept_copy(node::restore_kept_marker(state_dir)))
         alerts.push_back({AlertCode::restore_unfinished, *severity, node, {}});

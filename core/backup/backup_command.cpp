@@ -7,21 +7,18 @@
 #include "commands/planned/plans.hpp"
 #include "node/cipher.hpp"
 #include "operation/follow.hpp"
-#include "operation/store.hpp"
-#include "os/effective_user.hpp"
 #include "output/units.hpp"
 
 namespace pgcm::backup {
 namespace {
 
-class BackupCommand {
+class BackupCommand : operation::Command {
   public:
-    BackupCommand(const config::Config& config, const CommandOptions& options)
-        : cluster_(config), options_(options), report_{"backup", options.dry_run, {}} {}
+    using Command::Command;
 
     Result<OperationReport> set_up(RepositoryRequest request, bool replaces) {
         const auto& settings = request.settings;
-        auto done = find_nodes();
+        auto done = find_all_nodes();
         if (done && !settings.is_off()) done = inspect(request);
         if (done) done = options_.agree(plan(request));
         if (done && !options_.dry_run) done = agents_.open(nodes_);
@@ -45,27 +42,7 @@ class BackupCommand {
     }
 
     Result<void> order(const NodeName& node, Order kind, const nlohmann::json& arguments) {
-        return send_order(agents_, node, kind, arguments).map([this](const nlohmann::json& answer) {
-            answer_ = answer;
-        });
-    }
-
-    Result<void> find_nodes() {
-        if (!has_unix_users()) return fail(ErrorCode::usage, "this command is not supported on Windows");
-        const auto& view = cluster_.probe();
-        if (auto ready = operation::check_agents_can_operate(cluster_); !ready) return ready;
-
-        nodes_ = {cluster_.primary().value()};
-        for (const auto* node : view.servers()) {
-            if (node->node == nodes_.front()) continue;
-            if (node->reach != Reach::accepting || !has_session(*node, agent_session(node->node)))
-                return fail(ErrorCode::refused,
-                            fmt::format("the server or the agent of {} is not running, and all nodes take part",
-                                        node->node.str()),
-                            "start it, or remove the node; see `pgcm status`");
-            nodes_.push_back(node->node);
-        }
-        return {};
+        return agents_.send(node, kind, arguments).map([this](const nlohmann::json& answer) { answer_ = answer; });
     }
 
     // Adds what depends on the contents of the repository.
@@ -177,12 +154,8 @@ class BackupCommand {
         }
     }
 
-    operation::BlockingCluster cluster_;
-    const CommandOptions& options_;
-    upgrade::OrderClient agents_{cluster_};
-    OperationReport report_;
-    std::vector<NodeName> nodes_;  // the primary first
-    nlohmann::json answer_;        // to the last order
+    OperationReport report_{"backup", options_.dry_run, {}};
+    nlohmann::json answer_;  // to the last order
 };
 
 }  // namespace

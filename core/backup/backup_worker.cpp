@@ -16,6 +16,7 @@
 #include "output/document.hpp"
 #include "postgres/timeline_history.hpp"
 #include "server/data_directory/data_directory.hpp"
+#include "server/operation_files.hpp"
 
 namespace pgcm::backup {
 namespace {
@@ -261,7 +262,7 @@ class BackupWorker {
     }
 
     // The same for a rollback.
-    bool is_upgrade_unfinished() const { return exists(config_.state_dir + "/upgrade.json").value_or(true); }
+    bool is_upgrade_unfinished() const { return exists(server::upgrade_record_path(config_.state_dir)).value_or(true); }
 
     Result<void> take_backup(int number, BackupKind kind) {
         const BackupOrder order{.is_full = kind == BackupKind::full,

@@ -3,15 +3,11 @@
 #include "backup/plan.hpp"
 #include "bootstrap/set_up.hpp"
 #include "commands/commands.hpp"
-#include "operation/record.hpp"
+#include "operation/command.hpp"
 
 namespace pgcm::backup {
 
-struct CommandOptions {
-    bool dry_run = false;
-    commands::Progress progress{};  // may be empty
-    commands::Agree agree{};        // is told the plan also in a dry run
-};
+using operation::CommandOptions;
 
 // A repository as the command line gives it.
 struct RepositoryRequest {

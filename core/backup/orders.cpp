@@ -4,25 +4,21 @@
 #include "backup/inspection.hpp"
 #include "backup/major_upgrade.hpp"
 #include "backup/restore_host.hpp"
-#include "model/json_reader.hpp"
 #include "node/backup_status.hpp"
-#include "node/workers.hpp"
-#include "operation/store.hpp"
+#include "server/operation_files.hpp"
 
 namespace pgcm::backup {
 namespace {
 
 using nlohmann::json;
 
-constexpr const char* order_key = "backup_order";
-
 class BackupOrderHandler {
   public:
     BackupOrderHandler(const config::Config& config, json order) : config_(config), order_(std::move(order)) {}
 
-    Result<json> execute() {
+    Result<json> execute(Order order) {
         Result<void> done;
-        switch (from_name<Order>(order_.at(order_key).get<std::string>()).value()) {
+        switch (order) {
             case Order::inspect: return inspect();
             case Order::create: return create();
             case Order::test: done = test(); break;
@@ -105,9 +101,8 @@ class BackupOrderHandler {
     }
 
     Result<void> check_is_idle() const {
-        if (upgrade::is_worker_needed(config_.state_dir))
-            return fail(ErrorCode::busy, "an upgrade or a restore is in progress", "pgcm operation --wait");
-        if (exists(config_.state_dir + "/upgrade.json").value_or(true))
+        if (auto idle = operation::check_no_worker(config_.state_dir); !idle) return idle;
+        if (exists(server::upgrade_record_path(config_.state_dir)).value_or(true))
             return fail(ErrorCode::refused, "the last upgrade is not finished", "pgcm upgrade --finish, or --rollback");
         return {};
     }
@@ -143,19 +138,8 @@ class BackupOrderHandler {
         if (present && *present && (*present)->operation.id == record.operation.id) return {};
         if (auto idle = check_is_idle(); !idle) return idle;
 
-        // The marker comes first: without a record the worker just removes it, but nothing would remove a record.
-        const auto marker = node::upgrade_marker(config_.state_dir);
-        const auto lock = FileLock::take(config_.state_dir + "/upgrade.lock", "restore");
-        if (!lock) return fail(lock.error());
-        auto done =
-            remove_file(abandon_request_path(config_.state_dir)).and_then([&] { return write_file(marker, ""); });
-        if (done && record.coordinator == config_.local) {
-            operation::BlockingCluster cluster{config_};
-            done = operation::submit_operation(cluster, record.coordinator, record.operation);
-        }
-        if (done) done = store_restore_record(config_.state_dir, record);
-        if (!done) (void)remove_file(marker);
-        return done;
+        return operation::begin_on_host(config_, record,
+                                        [&] { return store_restore_record(config_.state_dir, record); });
     }
 
     // Null: this node takes no part in that operation.
@@ -171,19 +155,8 @@ class BackupOrderHandler {
 
 }  // namespace
 
-Result<json> send_order(upgrade::OrderClient& agents, const NodeName& node, Order order, json arguments) {
-    arguments[order_key] = name_of(order);
-    return agents.send(node, arguments);
-}
-
-bool is_backup_order(const std::string& order) {
-    return read_json(order, IfMalformed::discard).contains(order_key);
-}
-
-Result<std::string> execute_backup_order(const config::Config& config, const std::string& order) try {
-    return BackupOrderHandler{config, read_json(order)}.execute().map(json_text);
-} catch (const std::exception& error) {
-    return fail(std::string{"could not parse the order: "} + error.what(), "install the same version on all hosts");
+Result<json> execute_order(const config::Config& config, Order order, const json& arguments) {
+    return BackupOrderHandler{config, arguments}.execute(order);
 }
 
 }  // namespace pgcm::backup

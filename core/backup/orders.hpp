@@ -1,6 +1,6 @@
 #pragma once
 // What `pgcm backup` and `pgcm restore` ask of a node's agent, by the admin channel.
-#include "upgrade/order_client.hpp"
+#include "operation/orders.hpp"
 
 namespace pgcm::backup {
 
@@ -20,13 +20,10 @@ enum class Order {
     kept,
     finish
 };
+constexpr const char* order_key(Order /*order*/) {
+    return "backup_order";
+}
 
-Result<nlohmann::json> send_order(upgrade::OrderClient& agents, const NodeName& node, Order order,
-                                  nlohmann::json arguments = nlohmann::json::object());
-
-// False for an order of `pgcm upgrade`.
-bool is_backup_order(const std::string& order);
-// Takes and returns JSON; the order has passed the admin key.
-Result<std::string> execute_backup_order(const config::Config& config, const std::string& order);
+Result<nlohmann::json> execute_order(const config::Config& config, Order order, const nlohmann::json& arguments);
 
 }  // namespace pgcm::backup

@@ -8,6 +8,7 @@
 #include <csignal>
 
 #include "node/cipher.hpp"
+#include "os/clock.hpp"
 #include "os/files.hpp"
 #include "output/units.hpp"
 #include "postgres/conninfo.hpp"
@@ -23,6 +24,15 @@ Error failure_of(const Outcome& outcome, const Invocation& invocation) {
         error.what =
             base_name(invocation.argv.front()) + " failed: " + output::printable(without_secrets(cause->substr(7)));
     return error;
+}
+
+Watch once_a_second(Watch watch) {
+    return [watch = std::move(watch), due = BootTime{}]() mutable -> Result<void> {
+        const auto now = SystemClock{}.now();
+        if (now < due) return {};
+        due = now + 1s;
+        return watch();
+    };
 }
 
 Result<Outcome> run_watched(Invocation invocation, const Watch& watch) {

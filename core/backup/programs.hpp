@@ -8,6 +8,8 @@ namespace pgcm::backup {
 
 // Is called several times a second while a program runs. Its error ends the program. May be empty.
 using Watch = std::function<Result<void>()>;
+// For one that probes the cluster.
+Watch once_a_second(Watch watch);
 
 // Of a program that neither prints anything nor works.
 inline constexpr milliseconds longest_silence = std::chrono::minutes{10};

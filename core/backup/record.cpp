@@ -2,15 +2,12 @@
 
 #include <nlohmann/json.hpp>
 #include "model/json_reader.hpp"
+#include "server/operation_files.hpp"
 
 namespace pgcm::backup {
 namespace {
 
 constexpr std::string_view restore_schema = "pgcm.restore/1";
-
-std::string restore_record_path(const std::string& state_dir) {
-    return state_dir + "/restore.json";
-}
 
 std::string time_or_nothing(const std::optional<WallTime>& time) {
     return time ? format_time(*time) : "";
@@ -23,23 +20,19 @@ NodeName node_in(const nlohmann::json& value) {
 }  // namespace
 
 Result<std::optional<RestoreRecord>> load_restore_record(const std::string& state_dir) try {
-    return read_file(restore_record_path(state_dir)).map([](const std::optional<std::string>& text) {
+    return read_file(server::restore_record_path(state_dir)).map([](const std::optional<std::string>& text) {
         return text ? std::optional{read_json(*text).get<RestoreRecord>()} : std::nullopt;
     });
 } catch (const std::exception& error) {
-    return fail("could not parse " + restore_record_path(state_dir) + ": " + error.what());
+    return fail("could not parse " + server::restore_record_path(state_dir) + ": " + error.what());
 }
 
 Result<void> store_restore_record(const std::string& state_dir, const RestoreRecord& record) {
-    return write_file(restore_record_path(state_dir), json_text(record) + "\n");
-}
-
-Result<void> remove_restore_record(const std::string& state_dir) {
-    return remove_file(restore_record_path(state_dir));
+    return write_file(server::restore_record_path(state_dir), json_text(record) + "\n");
 }
 
 bool has_restore_record(const std::string& state_dir) {
-    return exists(restore_record_path(state_dir)).value_or(true);
+    return exists(server::restore_record_path(state_dir)).value_or(true);
 }
 
 void to_json(nlohmann::json& json, const RestoreRecord& record) {

@@ -1,20 +1,16 @@
 #pragma once
-// What one host knows of a restore in progress (PROTOCOL.md, "Restores"). It is a file of the state directory, because
-// the servers are down for part of that time.
+// What one host knows of a restore in progress (PROTOCOL.md, "Restores").
 #include "backup/plan.hpp"
-#include "model/lease.hpp"
-#include "operation/record.hpp"
+#include "operation/host.hpp"
 
 namespace pgcm::backup {
 
 // How far a participant has come. Each is stored when it is reached, except `swapping`, which is stored before.
 enum class Phase { restoring, failed, restored, swapping, following };
 
-struct RestoreRecord {
-    operation::PlannedOperation operation;  // only the coordinator has the steps
-    NodeName coordinator;
+// Its term is that of the new timeline, as after a recovery.
+struct RestoreRecord : operation::HostRecord {
     std::vector<NodeName> participants;  // without the coordinator
-    Term term = 0;                       // of the new timeline, as after a recovery
     std::optional<RestorePlan> plan;     // empty: an undo
     std::string incoming, outgoing;  // the side copy that becomes the data directory, and the name that this one gets
 
@@ -27,12 +23,13 @@ struct RestoreRecord {
     Timeline left;                    // by the clients
     std::optional<WallTime> left_at;  // the last commit there is later
     Timeline timeline;                // the new one
-    std::optional<WallTime> outage_began;
+
+    // Of a participant: its restored copy may have acknowledged commits.
+    bool has_begun_swap() const { return phase == Phase::swapping || phase == Phase::following; }
 };
 
 Result<std::optional<RestoreRecord>> load_restore_record(const std::string& state_dir);
 Result<void> store_restore_record(const std::string& state_dir, const RestoreRecord& record);
-Result<void> remove_restore_record(const std::string& state_dir);
 bool has_restore_record(const std::string& state_dir);
 
 // For the file, and for the order that begins a restore.

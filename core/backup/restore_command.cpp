@@ -7,12 +7,9 @@
 #include "backup/inspection.hpp"
 #include "backup/orders.hpp"
 #include "backup/restore_host.hpp"
-#include "backup/restore_rules.hpp"
+#include "backup/restore_steps.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
-#include "operation/follow.hpp"
-#include "operation/store.hpp"
-#include "os/effective_user.hpp"
 #include "output/units.hpp"
 #include "server/data_directory/used_places.hpp"
 
@@ -22,9 +19,9 @@ namespace {
 using operation::OperationKind;
 using operation::PlannedOperation;
 
-class RestoreCommand {
+class RestoreCommand : operation::Command {
   public:
-    RestoreCommand(const config::Config& config, const CommandOptions& options) : cluster_(config), options_(options) {}
+    using Command::Command;
 
     Result<PlannedOperation> restore(const Target& target) {
         OperationReport checks;
@@ -35,7 +32,7 @@ class RestoreCommand {
                 checks, options_.progress, "check", "check that the archive reaches " + describe(target),
                 [&] { return find_plan(target).map([&](const RestorePlan& found) { plan = found; }); });
         for (const auto& node : nodes_)
-            if (done) done = send_order(agents_, node, Order::check_room, {{"plan", *plan}}).map([](const auto&) {});
+            if (done) done = agents_.send(node, Order::check_room, {{"plan", *plan}}).map([](const auto&) {});
         if (!done) return fail(done.error());
 
         auto text = fmt::format(
@@ -56,15 +53,15 @@ class RestoreCommand {
                         "an undo works until `pgcm restore --finish`");
 
         const auto& [name, holders] = *kept->begin();
-        if (std::ranges::count(holders, nodes_.front().str()) == 0)
+        if (std::ranges::count(holders, primary().str()) == 0)
             return fail(ErrorCode::refused,
-                        fmt::format("the primary {} has no copy from before the restore", nodes_.front().str()),
+                        fmt::format("the primary {} has no copy from before the restore", primary().str()),
                         "pgcm switchover --to " + shell_quoted(holders.front()));
         const auto text = fmt::format(
             "The cluster returns to the copy {}, as it was when that restore began to stop the servers. Passwords and "
             "the membership stay as they are now. Unlogged tables become empty unless {} was the primary then.\n"
             "ALL WRITES SINCE THEN WILL BE DISCARDED. The present data is kept until `pgcm restore --finish`.",
-            name, nodes_.front().str());
+            name, primary().str());
         return carry_out(operation::new_operation(OperationKind::undo_restore, "undo of the restore"), std::nullopt,
                          name, text);
     }
@@ -83,7 +80,7 @@ class RestoreCommand {
             if (!done) break;
             server::StepRunner step{report, options_.progress, "remove_copy", "remove the kept data on " + node.str()};
             if (!step.begin()) continue;
-            const auto removed = send_order(agents_, node, Order::finish);
+            const auto removed = agents_.send(node, Order::finish);
             done = step.end(removed.map([](const auto&) {}), removed ? removed->get<std::string>() : "");
         }
         for (const auto& node : absent_)
@@ -99,50 +96,16 @@ class RestoreCommand {
         if (!*record || !config.local)
             return fail(ErrorCode::refused, "no restore is in progress on this host", "pgcm operation");
 
-        const auto& coordinator = (*record)->coordinator;
-        const auto* seen = cluster_.probe().find(coordinator);
-        if (coordinator != config.local && seen != nullptr && accepts_as(Role::primary, *seen))
-            return fail(ErrorCode::refused, coordinator.str() + " is running, and continues the restore",
-                        "run this on that host first");
-
-        const auto text =
-            coordinator == config.local
-                ? "This host leaves the restore, and starts as a standby with its data from before. Do the same on the "
-                  "others."
-                : fmt::format(
-                      "This host leaves the restore. You guarantee that {} stays down until it has done the same.",
-                      coordinator.str());
-        OperationReport report{"abandon_restore", options_.dry_run, {}};
-        return options_.agree(text)
-            .and_then([&] {
-                return server::run_blocking_step(report, options_.progress, "release",
-                                                 "start the server as a standby, and release the agent",
-                                                 [this] { return ask_worker_to_abandon(); });
-            })
-            .map([&] { return report; });
+        const bool is_coordinator = (*record)->coordinator == config.local;
+        return Command::abandon(**record, operation::LocalRequest::abandon,
+                                is_coordinator ? " It has its data from before. Do the same on the others." : "");
     }
 
   private:
     using Kept = std::map<std::string, std::vector<std::string>>;  // the nodes, by the name of the copy
 
     Result<void> find_nodes() {
-        if (!has_unix_users()) return fail(ErrorCode::usage, "this command is not supported on Windows");
-        const auto is_tended = [](const Observation* node) {
-            return node->reach == Reach::accepting && has_session(*node, agent_session(node->node));
-        };
-        // The workers of the last operation end a moment after it.
-        cluster_.wait_until(5s, [&](const View& view) { return std::ranges::all_of(view.servers(), is_tended); });
-        if (auto ready = operation::check_agents_can_operate(cluster_); !ready) return ready;
-
-        nodes_ = {cluster_.primary().value()};
-        for (const auto* node : cluster_.view().servers()) {
-            if (node->node == nodes_.front()) continue;
-            if (is_tended(node))
-                nodes_.push_back(node->node);
-            else
-                absent_.push_back(node->node.str());
-        }
-        return agents_.open(nodes_);
+        return Command::find_nodes().and_then([this] { return agents_.open(nodes_); });
     }
 
     // Rule 1. A node that is not restored must find no majority, now or later. Rule 7 needs strict mode.
@@ -165,7 +128,7 @@ class RestoreCommand {
     Result<Kept> read_kept() {
         Kept kept;
         for (const auto& node : nodes_) {
-            const auto names = send_order(agents_, node, Order::kept);
+            const auto names = agents_.send(node, Order::kept);
             if (!names) return fail(names.error());
             for (const auto& name : *names) kept[name.get<std::string>()].push_back(node.str());
         }
@@ -180,19 +143,20 @@ class RestoreCommand {
                 return fail(ErrorCode::usage, "after a restore, the same LSN is on two timelines",
                             "choose one with --timeline; `pgcm history` shows which one the restore has left");
         }
-        return send_order(agents_, nodes_.front(), Order::plan, {{"target", target}})
-            .map([](const nlohmann::json& answer) { return answer.get<RestorePlan>(); });
+        return agents_.send(primary(), Order::plan, {{"target", target}}).map([](const nlohmann::json& answer) {
+            return answer.get<RestorePlan>();
+        });
     }
 
     std::string discarded(const RestorePlan& plan) const {
         const auto& view = cluster_.view();
-        const auto& primary = *view.find(nodes_.front());
+        const auto written = view.find(primary())->written;
         const auto& target = plan.target;
         if (target.timeline != plan.newest) return "all since the last restore, and what followed the target before it";
         if (target.time)
             return "those of the last " +
                    output::duration(std::chrono::floor<std::chrono::seconds>(view.taken_at - *target.time));
-        return output::size(bytes_between(target.lsn.value_or(Lsn{}), primary.written.value_or(Lsn{}))) + " of WAL";
+        return output::size(bytes_between(target.lsn.value_or(Lsn{}), written.value_or(Lsn{}))) + " of WAL";
     }
 
     Result<PlannedOperation> carry_out(PlannedOperation operation, const std::optional<RestorePlan>& plan,
@@ -206,7 +170,7 @@ class RestoreCommand {
                         "create a new one with `pgcm init --restore`");
 
         RestoreRecord record;
-        record.coordinator = nodes_.front();
+        record.coordinator = primary();
         record.participants.assign(nodes_.begin() + 1, nodes_.end());
         record.term = (recoveries + 1) * failover::recovery_term_step;
         if (failover::is_single_server(view, policy.members.term)) record.term += failover::single_restore_offset;
@@ -222,33 +186,11 @@ class RestoreCommand {
                 "\nNot restored, because its server or its agent is down: {}. Until its agent has rewound or cloned "
                 "it, its server can show the discarded data.",
                 fmt::join(absent_, ", "));
-        // Each agent serves one client, and the coordinator needs the others.
-        for (const auto& node : nodes_) agents_.close(node);
-        if (auto agreed = options_.agree(text); !agreed) return fail(agreed.error());
-        if (options_.dry_run) return operation;
-
-        const auto begun = send_order(agents_, record.coordinator, Order::begin, {{"record", record}});
-        agents_.close(record.coordinator);
-        if (!begun) return fail(begun.error());
-        return operation::follow_operation(cluster_, operation.id, {options_.progress, no_deadline})
-            .and_then(operation::outcome_of);
+        agents_.close(primary());  // while the operator reads the plan
+        return Command::carry_out(operation, text, no_deadline, [&] {
+            return agents_.send(primary(), Order::begin, {{"record", record}});
+        });
     }
-
-    Result<void> ask_worker_to_abandon() {
-        const auto& config = cluster_.config();
-        if (auto written = write_file(abandon_request_path(config.state_dir), ""); !written) return written;
-        const auto timeout = 10 * config.command_timeout;
-        if (cluster_.wait_until(timeout, [&](const View&) { return !has_restore_record(config.state_dir); })) return {};
-        return fail(ErrorCode::timeout,
-                    fmt::format("the worker has not ended within {}; the request stands", output::duration(timeout)),
-                    "check that pgcm-watch runs, and see " + config.state_dir + "/worker.log");
-    }
-
-    operation::BlockingCluster cluster_;
-    const CommandOptions& options_;
-    upgrade::OrderClient agents_{cluster_};
-    std::vector<NodeName> nodes_;  // that take part, the primary first
-    std::vector<std::string> absent_;
 };
 
 }  // namespace

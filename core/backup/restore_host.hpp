@@ -1,8 +1,8 @@
 #pragma once
-// The server, the copies and the agent of this host during a restore. Each function blocks and can be repeated.
+// The copies of this host during a restore. Each function blocks and can be repeated.
 #include "backup/record.hpp"
 #include "backup/side_copy.hpp"
-#include "operation/agent_hold.hpp"
+#include "operation/worker_host.hpp"
 
 namespace pgcm::backup {
 
@@ -15,57 +15,38 @@ Result<std::vector<std::string>> kept_copies(const config::Config& config);
 Result<std::string> remove_kept_copies(const config::Config& config);
 SideCopy side_copy_of(const config::Config& config, const std::string& name);
 
-// Asks the local worker to leave the restore.
-inline std::string abandon_request_path(const std::string& state_dir) {
-    return state_dir + "/restore.abandon";
-}
-
-class RestoreHost {
+class RestoreHost final : public operation::WorkerHost {
   public:
-    RestoreHost(config::Config config, RestoreRecord record) : config_(std::move(config)), record_(std::move(record)) {}
+    // The record outlives it.
+    RestoreHost(config::Config config, RestoreRecord& record)
+        : WorkerHost(std::move(config), record), record_(record) {}
 
-    const config::Config& config() const { return config_; }
     RestoreRecord& record() { return record_; }
-    Result<void> save() const { return store_restore_record(config_.state_dir, record_); }
+    Result<void> save() const override { return store_restore_record(config_.state_dir, record_); }
+    Result<void> abandon() override;
+
     SideCopy incoming() const { return side_copy_of(config_, record_.incoming); }
-
-    bool is_running() const;
-    Result<void> stop() const;
-    // With `as_is` false, as a standby without an upstream.
-    Result<void> start(bool as_is) const;
-
-    bool is_agent_held() const;
-    // Returns when the agent only observes, or does not run.
-    Result<void> hold_agent();
-    Result<void> release_agent() { return hold_.release(); }
+    SideCopy outgoing() const { return side_copy_of(config_, record_.outgoing); }
+    // In an undo, a node that has joined since the restore has none.
+    bool has_copy() const { return incoming().exists() || outgoing().exists(); }
 
     // Of a stopped server.
     Result<void> swap() const;
     // Gives the agent the new membership, and deletes what it knew of the old data.
-    Result<void> adopt_membership(const std::string& members);
+    Result<void> adopt_membership();
     // Removes the restored copy, if it was not used.
     Result<void> discard() const;
-    // Ends the worker's part.
-    Result<void> end();
-
-    bool is_asked_to_abandon() const;
-    // Leaves the cluster to the agents, with a server that is a standby.
-    Result<void> abandon();
 
   private:
+    Result<void> close_record() override;
     Result<void> swap_back() const;
 
-    config::Config config_;
-    RestoreRecord record_;
-    operation::AgentHold hold_{config_.state_dir, node::HoldReason::upgrade};
+    RestoreRecord& record_;
 };
 
 // Continues the restore of this host's record. After an error, the agent starts it again.
 Result<void> work_on_restore(const config::Config& config);
 Result<void> coordinate_restore(RestoreHost& host);
 Result<void> participate_in_restore(RestoreHost& host);
-
-// The application_name by which a participant shows on the coordinator's server that its own server is stopped.
-std::string stopped_session(const NodeName& node);
 
 }  // namespace pgcm::backup

@@ -76,7 +76,7 @@ class HandBack {
         if (!has_unix_users() || !is_superuser())
             return fail(ErrorCode::usage, "root privileges are required to change system files and stop a service",
                         "run the command with sudo");
-        if (exists(node::upgrade_marker(config_.state_dir)).value_or(false))
+        if (exists(server::worker_marker_path(config_.state_dir)).value_or(false))
             return fail(ErrorCode::refused, "an upgrade or a restore is in progress", "pgcm operation");
         if (node::read_rotation(config_.state_dir).value_or(std::nullopt))
             return fail(ErrorCode::refused, "a rotation of the passwords is not complete",

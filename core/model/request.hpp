@@ -38,13 +38,20 @@ struct RebuildRequest {
     bool operator==(const RebuildRequest&) const = default;
 };
 
+// Begins the detail of a step that has failed, and cannot be undone.
+inline constexpr std::string_view repeated_step_prefix = "to be repeated: ";
+
 // The planned operation that the agents carry out, or will. operation/record.hpp has all its steps.
 struct PlannedSummary {
     std::string id;
     std::string title;  // "rolling restart"
     std::string by;
     std::optional<WallTime> not_before;
-    std::string step;  // the name of the step that runs; empty: none has begun
+    std::string step;                       // the name of the step that runs; empty: none has begun
+    std::string kind{};                     // the name of its operation::OperationKind
+    std::optional<NodeName> coordinator{};  // of an upgrade or a restore
+    std::string obstacle{};                 // why the step is being repeated
+    bool can_go_back = true;                // a restore can be cancelled only until its agents are held
     bool operator==(const PlannedSummary&) const = default;
 };
 

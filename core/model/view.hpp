@@ -15,10 +15,11 @@ struct View {
     WallTime taken_at;               // the same for people
     std::vector<Observation> nodes;  // one for each configured node, in the configuration's order
     std::vector<Observation> witnesses;
-    std::vector<Observation> copies;         // Policy::copies
-    std::optional<LeaseSeen> lease;          // of the agent that looks; empty where there is no agent or no lease
-    std::optional<LocalHost> host;           // empty when `local` is, or when nobody looked
-    std::optional<OperationFile> operation;  // under way on the local node, or left there by one that was killed
+    std::vector<Observation> copies;          // Policy::copies
+    std::optional<LeaseSeen> lease;           // of the agent that looks; empty where there is no agent or no lease
+    std::optional<LocalHost> host;            // empty when `local` is, or when nobody looked
+    std::optional<OperationFile> operation;   // under way on the local node, or left there by one that was killed
+    std::optional<PlannedSummary> planned{};  // an upgrade or a restore by this host's record, which needs no server
     bool operator==(const View&) const = default;
 
     // A node or a copy.

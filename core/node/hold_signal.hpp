@@ -9,8 +9,8 @@ enum class HoldReason {
     // `recover` and `promote --force`. A lock, so the hold ends with the command. An agent under a lease complies only
     // while it sees no primary.
     promotion,
-    // A file, so the hold outlasts the worker and a reboot.
-    upgrade,
+    // An upgrade or a restore. A file, so the hold outlasts the worker and a reboot.
+    operation,
 };
 
 std::string hold_path(const std::string& state_dir, HoldReason reason);

@@ -15,7 +15,7 @@ constexpr milliseconds privileges_timeout = 30s;
 }  // namespace
 
 WorkerLauncher::Seen WorkerLauncher::read_markers(const std::string& state_dir) {
-    return {exists(upgrade_marker(state_dir)).value_or(false), is_held(state_dir, HoldReason::upgrade)};
+    return {exists(server::worker_marker_path(state_dir)).value_or(false), is_held(state_dir, HoldReason::operation)};
 }
 
 void WorkerLauncher::check_markers() {

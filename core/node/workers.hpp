@@ -7,6 +7,7 @@
 #include "node/disk_writer.hpp"
 #include "node/log.hpp"
 #include "os/process.hpp"
+#include "server/operation_files.hpp"
 
 namespace pgcm::node {
 
@@ -15,11 +16,6 @@ inline constexpr std::string_view operation_worker_command = "internal-operation
                                   upgrade_worker_command = "internal-upgrade",
                                   upgrade_order_command = "internal-upgrade-order",
                                   backup_worker_command = "internal-backup", privileges_command = "internal-privileges";
-
-// While this file exists, the worker of an upgrade or a restore has work left, also across a reboot.
-inline std::string upgrade_marker(const std::string& state_dir) {
-    return state_dir + "/upgrade.running";
-}
 
 class WorkerLauncher {
   public:

@@ -29,7 +29,7 @@ asio::awaitable<Result<void>> AgentHold::begin(std::string holder, milliseconds 
 
     const auto deadline = SystemClock{}.now() + timeout;
     const auto path = node::hold_path(state_dir_, reason_);
-    if (reason_ == node::HoldReason::upgrade) {
+    if (reason_ == node::HoldReason::operation) {
         if (auto written = write_file(path, ""); !written) co_return written;
     } else if (!signal_lock_) {
         auto lock = co_await wait_for_lock(path, holder, deadline);

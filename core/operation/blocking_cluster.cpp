@@ -26,7 +26,7 @@ asio::awaitable<void> BlockingCluster::refresh(bool with_inventory) {
     view_ = observer_.view();
 }
 
-Result<NodeName> BlockingCluster::primary() const {
+Result<NodeName> Cluster::primary() const {
     const auto serving = primaries(view_, std::nullopt);  // during an upgrade, the nodes' system identifiers differ
     if (serving.size() == 1) return serving.front()->node;
     const auto of_cluster = primaries(view_, cluster_system(view_));
@@ -34,20 +34,26 @@ Result<NodeName> BlockingCluster::primary() const {
     return serving.empty() ? no_primary(view_) : many_primaries();
 }
 
-bool BlockingCluster::wait_until(milliseconds timeout, const std::function<bool(const View&)>& condition) {
-    for (const auto deadline = clock_.now() + timeout; !condition(probe()); sleep(100ms))
-        if (clock_.now() >= deadline) return false;
+bool Cluster::wait_until(milliseconds timeout, const std::function<bool(const View&)>& condition) {
+    for (const auto deadline = clock().now() + timeout; !condition(probe()); sleep(100ms))
+        if (clock().now() >= deadline) return false;
     return true;
 }
 
-Result<postgres::Table> BlockingCluster::query(const NodeName& node, std::string sql) {
-    auto conninfo = config_.reach(*config_.find(node)).set("application_name", application_name_);
-    auto& connection =
-        connections_.try_emplace(node, executor(), resolver(), conninfo, node.str(), config_.command_timeout)
-            .first->second;
+Result<postgres::Table> BlockingCluster::query_as(const std::string& application_name, const NodeName& node,
+                                                  std::string sql) {
+    auto conninfo = config_.reach(*config_.find(node)).set("application_name", application_name);
+    auto& connection = connections_
+                           .try_emplace({node, application_name}, executor(), resolver(), conninfo, node.str(),
+                                        config_.command_timeout)
+                           .first->second;
     // The server may have been restarted since the last call.
     if (connection.session().connected()) (void)run(connection.ask("SELECT 1"));
     return run(connection.get("query", std::move(sql)));
+}
+
+Result<void> BlockingCluster::open_session(const NodeName& node, std::string_view name) {
+    return query_as(std::string{name}, node, "SELECT 1").map([](const postgres::Table&) {});
 }
 
 void BlockingCluster::sleep(milliseconds duration) {

@@ -3,13 +3,14 @@
 #include <map>
 
 #include "monitor/observer.hpp"
+#include "operation/cluster.hpp"
 #include "os/blocking.hpp"
 #include "os/clock.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::operation {
 
-class BlockingCluster {
+class BlockingCluster final : public Cluster {
   public:
     // `application_name` is that of the sessions of query().
     explicit BlockingCluster(config::Config config, std::string_view application_name = "pgcm");
@@ -19,33 +20,42 @@ class BlockingCluster {
         return block_on(io_, std::move(task));
     }
 
-    const View& probe(bool with_inventory = false);
+    const View& probe() override { return probe(false); }
+    const View& probe(bool with_inventory);
     asio::awaitable<void> refresh(bool with_inventory = false);  // the same, within run()
-    const View& view() const { return view_; }                   // of the last probe
-    // The only primary of the last probe. Error: refused.
-    Result<NodeName> primary() const;
-    // Probes until the condition holds. Returns false after the timeout.
-    bool wait_until(milliseconds timeout, const std::function<bool(const View&)>& condition);
 
     // Returns the result of the last statement.
-    Result<postgres::Table> query(const NodeName& node, std::string sql);
+    Result<postgres::Table> query(const NodeName& node, std::string sql) {
+        return query_as(application_name_, node, std::move(sql));
+    }
     void disconnect() { connections_.clear(); }
-    // Also runs the handlers of the executor.
-    void sleep(milliseconds duration);
+    Result<void> open_session(const NodeName& node, std::string_view name) override;
+    void close_session(const NodeName& node, std::string_view name) override {
+        connections_.erase({node, std::string{name}});
+    }
 
-    const config::Config& config() const { return config_; }
+    // store.cpp
+    Result<StoredOperation> read_operation(const NodeName& primary) override;
+    Result<void> change_operation(const NodeName& primary, const Change& change) override;
+    void record_in_history(const PlannedOperation& operation, const PlannedStep& step) const override;
+
+    // Also runs the handlers of the executor.
+    void sleep(milliseconds duration) override;
+
+    const config::Config& config() const override { return config_; }
     asio::any_io_executor executor() { return io_.get_executor(); }
     postgres::Resolver& resolver() { return observer_.resolver(); }
-    const Clock& clock() const { return clock_; }
+    const Clock& clock() const override { return clock_; }
 
   private:
+    Result<postgres::Table> query_as(const std::string& application_name, const NodeName& node, std::string sql);
+
     config::Config config_;
     std::string application_name_;
     SystemClock clock_;
     asio::io_context io_{1};
     monitor::Observer observer_;
-    std::map<NodeName, server::ServerConnection> connections_;
-    View view_;
+    std::map<std::pair<NodeName, std::string>, server::ServerConnection> connections_;
 };
 
 }  // namespace pgcm::operation

@@ -20,7 +20,7 @@ class StepReporter {
     explicit StepReporter(server::StepProgress progress) : progress_(std::move(progress)) {}
 
     bool report_changes(const PlannedOperation& operation) {
-        reported_.resize(operation.steps.size());
+        reported_.resize(std::max(reported_.size(), operation.steps.size()));
         bool changed = false;
         for (std::size_t i = 0; i < operation.steps.size(); ++i) {
             const auto step = operation.steps[i].report();
@@ -40,7 +40,7 @@ class StepReporter {
 
 // Probes only when the last primary no longer answers as one.
 Result<StoredOperation> read_from_primary(BlockingCluster& cluster) {
-    const auto read = [&](const NodeName& primary) { return read_operation(cluster, primary); };
+    const auto read = [&](const NodeName& primary) { return cluster.read_operation(primary); };
     if (auto stored = cluster.primary().and_then(read)) return stored;
     cluster.probe();
     return cluster.primary().and_then(read);
@@ -102,8 +102,8 @@ Result<PlannedOperation> run_operation(BlockingCluster& cluster, const PlannedOp
     return follow_operation(cluster, operation.id, options).and_then(outcome_of);
 }
 
-Result<PlannedOperation> cancel_operation(BlockingCluster& cluster, bool dry_run,
-                                          std::optional<OperationKind> only_kind) {
+Result<PlannedOperation> cancel_operation(Cluster& cluster, bool dry_run, std::optional<OperationKind> only_kind) {
+    PlannedOperation cancelled;
     const auto cancel = [&](StoredOperation& operation) -> Result<void> {
         if (!operation || !operation->is_active() || operation->kind != only_kind.value_or(operation->kind))
             return fail(ErrorCode::refused,
@@ -111,23 +111,23 @@ Result<PlannedOperation> cancel_operation(BlockingCluster& cluster, bool dry_run
                         "pgcm operation");
         if (operation->is_of_upgrade())
             return fail(ErrorCode::refused, operation->title + " cannot be cancelled", "pgcm upgrade --rollback");
-        const auto* step = operation->current_step();
         const auto holds = std::ranges::find(operation->steps, PlannedStepKind::hold, &PlannedStep::kind);
-        if (operation->has_coordinator() && step != nullptr && holds != operation->steps.end() && step >= &*holds)
+        if (operation->is_of_restore() && (holds == operation->steps.end() || holds->state != StepState::planned))
             return fail(ErrorCode::refused, operation->title + " is about to end, and cannot be cancelled",
                         "pgcm restore --undo");
         operation->is_cancelled = true;
         if (!operation->has_begun() && !operation->has_coordinator()) operation->state = OperationState::cancelled;
+        cancelled = *operation;
         return {};
     };
     cluster.probe();
     const auto primary = cluster.primary();
     if (!primary) return fail(primary.error());
 
-    auto operation = dry_run ? read_operation(cluster, *primary) : change_operation(cluster, *primary, cancel);
-    if (!operation) return fail(operation.error());
-    if (const auto possible = dry_run ? cancel(*operation) : Result<void>{}; !possible) return fail(possible.error());
-    return **operation;
+    const auto try_on_copy = [&](StoredOperation copy) { return cancel(copy); };
+    const auto done =
+        dry_run ? cluster.read_operation(*primary).and_then(try_on_copy) : cluster.change_operation(*primary, cancel);
+    return done.map([&] { return cancelled; });
 }
 
 }  // namespace pgcm::operation

@@ -22,7 +22,6 @@ Result<PlannedOperation> run_operation(BlockingCluster& cluster, const PlannedOp
                                        const FollowOptions& options);
 
 // Ends the active operation after its running step. Error: refused, if there is none or it cannot be cancelled.
-Result<PlannedOperation> cancel_operation(BlockingCluster& cluster, bool dry_run,
-                                          std::optional<OperationKind> only_kind = {});
+Result<PlannedOperation> cancel_operation(Cluster& cluster, bool dry_run, std::optional<OperationKind> only_kind = {});
 
 }  // namespace pgcm::operation

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "model/assert.hpp"
 #include "model/json_reader.hpp"
 #include "node/cipher.hpp"
 #include "operation/request.hpp"
@@ -48,6 +49,7 @@ PlannedStep read_step(const ordered_json& value) {
 }  // namespace
 
 void PlannedStep::begin(WallTime now) {
+    PGCM_ASSERT(state == StepState::planned || state == StepState::running);
     state = StepState::running;
     if (!began) began = now;
 }
@@ -68,6 +70,10 @@ PlannedStep* PlannedOperation::current_step() {
 void PlannedOperation::fail_with(Error failure) {
     state = OperationState::failed;
     error = std::move(failure);
+}
+
+void PlannedOperation::skip_remaining_steps() {
+    while (auto* step = current_step()) step->state = StepState::skipped;
 }
 
 OperationReport PlannedOperation::report(bool dry_run) const {

@@ -26,6 +26,12 @@ enum class PlannedStepKind {
     swap,
 };
 
+// The outcome of a step, with what its report says about it.
+using Detail = Result<std::string>;
+inline std::string no_detail() {
+    return {};
+}
+
 struct PlannedStep {
     PlannedStepKind kind{};
     std::string what;
@@ -66,14 +72,23 @@ struct PlannedOperation {
 
     bool is_active() const { return state == OperationState::active; }
     // A worker with a record on the primary's disk runs it, because the servers are down for part of the time.
-    bool has_coordinator() const { return kind >= OperationKind::upgrade; }
-    bool is_of_upgrade() const { return has_coordinator() && kind < OperationKind::restore; }
+    bool has_coordinator() const { return is_of_upgrade() || is_of_restore(); }
+    bool is_of_upgrade() const {
+        return kind == OperationKind::upgrade || kind == OperationKind::rollback ||
+               kind == OperationKind::finish_upgrade;
+    }
+    bool is_of_restore() const { return kind == OperationKind::restore || kind == OperationKind::undo_restore; }
     bool has_begun() const { return !steps.empty() && steps.front().state != StepState::planned; }
     // The step that runs or comes next; null after the last.
     PlannedStep* current_step();
     void fail_with(Error failure);
+    void skip_remaining_steps();
+    // For where its progress is not updated.
+    PlannedOperation without_steps() const { return {kind, title, {}, not_before, id, by}; }
     OperationReport report(bool dry_run = false) const;
 };
+
+using StoredOperation = std::optional<PlannedOperation>;
 
 // With a new id, and the caller as `by`.
 PlannedOperation new_operation(OperationKind kind, std::string title);

@@ -24,35 +24,32 @@ Result<void> write_operation(BlockingCluster& cluster, const NodeName& primary, 
 
 }  // namespace
 
-Result<StoredOperation> read_operation(BlockingCluster& cluster, const NodeName& primary) {
-    const auto stored = cluster.query(primary, fmt::format("SELECT ({}) WHERE NOT pg_catalog.pg_is_in_recovery()",
-                                                           postgres::read_setting(postgres::operation_setting)));
+Result<StoredOperation> BlockingCluster::read_operation(const NodeName& primary) {
+    const auto stored = query(primary, fmt::format("SELECT ({}) WHERE NOT pg_catalog.pg_is_in_recovery()",
+                                                   postgres::read_setting(postgres::operation_setting)));
     if (!stored) return fail(stored.error());
     if (stored->rows.empty()) return fail(primary.str() + " is no longer the primary");
     return parse_operation(stored->single().value_or(""));
 }
 
-Result<StoredOperation> change_operation(BlockingCluster& cluster, const NodeName& primary,
-                                         const std::function<Result<void>(StoredOperation&)>& change) {
-    const auto key = postgres::lock_arguments(cluster.config().cluster, postgres::TurnLock::operation_record);
-    if (const auto locked = cluster.query(primary, "SELECT pg_catalog.pg_advisory_lock" + key); !locked)
+Result<void> BlockingCluster::change_operation(const NodeName& primary, const Change& change) {
+    const auto key = postgres::lock_arguments(config_.cluster, postgres::TurnLock::operation_record);
+    if (const auto locked = query(primary, "SELECT pg_catalog.pg_advisory_lock" + key); !locked)
         return fail(locked.error());
 
-    auto operation = read_operation(cluster, primary);
+    auto operation = read_operation(primary);
     auto done = operation.and_then(change);
-    if (done && *operation) done = write_operation(cluster, primary, **operation);
-    (void)cluster.query(primary, "SELECT pg_catalog.pg_advisory_unlock" + key);
-    if (!done) return fail(done.error());
-    return operation;
+    if (done && *operation) done = write_operation(*this, primary, **operation);
+    (void)query(primary, "SELECT pg_catalog.pg_advisory_unlock" + key);
+    return done;
 }
 
 Result<void> submit_operation(BlockingCluster& cluster, const NodeName& primary, const PlannedOperation& operation) {
-    const auto stored = change_operation(cluster, primary, [&](StoredOperation& last) -> Result<void> {
+    return cluster.change_operation(primary, [&](StoredOperation& last) -> Result<void> {
         if (last && last->is_active()) return other_operation(last->title, last->by);
         last = operation;
         return {};
     });
-    return stored.map([](const StoredOperation&) {});
 }
 
 Result<void> check_operations_supported(BlockingCluster& cluster) {
@@ -79,13 +76,13 @@ Result<void> check_agents_can_operate(BlockingCluster& cluster) {
     return check_agent_can_act(view, primary.node);
 }
 
-void record_in_history(const config::Config& config, const PlannedOperation& operation, const PlannedStep& step) {
+void BlockingCluster::record_in_history(const PlannedOperation& operation, const PlannedStep& step) const {
     const auto state = from_name<EventState>(name_of(step.state)).value_or(EventState::begins);
     auto text = operation.title + ": " + step.what + (step.detail.empty() ? "" : ": " + step.detail);
     const OperationEvent event{
-        SystemClock{}.wall(), *config.local, std::string{name_of(operation.kind)}, {}, state, step.took,
-        std::move(text),      operation.by};
-    (void)node::append_to_journal_unsynced(config.state_dir, output::write_event(event));
+        clock_.wall(),   *config_.local, std::string{name_of(operation.kind)}, {}, state, step.took,
+        std::move(text), operation.by};
+    (void)node::append_to_journal_unsynced(config_.state_dir, output::write_event(event));
 }
 
 }  // namespace pgcm::operation

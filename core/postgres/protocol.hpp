@@ -39,6 +39,10 @@ inline constexpr std::string_view command_session = "pgcm-lock/";
 inline constexpr std::string_view serving_session = "pgcm-upgrade-serving";
 // The same, on the keeper's server: that node is to start its old copy.
 inline constexpr std::string_view old_copy_session = "pgcm-upgrade-old-copy";
+// These begin those of a participant, on the coordinator's server: its agent is held, its server is stopped, or it
+// could not reuse its files. They are as long as that of an agent, so a long name of a node is cut alike.
+inline constexpr std::string_view held_session = "pgcm-holds/", stopped_session = "pgcm-stops/",
+                                  unseeded_session = "pgcm-fetch/";
 
 // What a command asks of an agent on the admin channel. It sends the name.
 enum class AdminRequest {

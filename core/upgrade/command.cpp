@@ -5,11 +5,11 @@
 #include "failover/sync_names.hpp"
 #include "node/pooler/pause.hpp"
 #include "operation/follow.hpp"
-#include "os/effective_user.hpp"
 #include "output/units.hpp"
+#include "upgrade/coordinator.hpp"
 #include "upgrade/method.hpp"
-#include "upgrade/order_client.hpp"
 #include "upgrade/steps.hpp"
+#include "upgrade/workers.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -53,37 +53,37 @@ void estimate_downtime(UpgradeCheck& check, const Survey& survey, const Policy& 
         check.durability = "are on the primary alone until a standby is upgraded, as whenever the standbys are down";
 }
 
-class UpgradeCommand {
+class UpgradeCommand : operation::Command {
   public:
-    UpgradeCommand(const config::Config& config, CommandOptions options)
-        : cluster_(config), options_(std::move(options)), agents_(cluster_) {}
+    UpgradeCommand(const config::Config& config, const CommandOptions& options)
+        : Command(config, options), may_link_(options.may_link) {}
 
     Result<UpgradeCheck> check(const Target& target) {
         if (auto ready = check_cluster(true); !ready) return fail(ready.error());
-        const int version = cluster_.view().find(primary_)->server_version.value_or(0) / 10000;
+        const int version = major_version_of(*cluster_.view().find(primary()));
         if (target.version <= version)
             return fail(ErrorCode::usage,
                         fmt::format("--to {}: the cluster runs PostgreSQL {}", target.version, version),
                         "name a later major version; `pgcm upgrade --rollback` undoes an unfinished upgrade");
 
         if (auto opened = agents_.open(nodes_); !opened) return fail(opened.error());
-        const auto survey = agents_.send(primary_, Order::survey, {{"target", target}});
+        const auto survey = agents_.send(primary(), Order::survey, {{"target", target}});
         if (!survey) return fail(survey.error());
 
-        UpgradeCheck result{version, target.version, primary_, {}, {}, {}, {}};
+        UpgradeCheck result{version, target.version, primary(), {}, {}, {}, {}};
         for (const auto& node : nodes_) {
-            const auto began = cluster_.clock().now();
-            const auto what = fmt::format("check {} for PostgreSQL {}", node.str(), target.version);
-            report(server::step_of("check", what, StepState::running, ""));
+            OperationReport report;
+            server::StepRunner step{report, options_.progress, "check",
+                                    fmt::format("check {} for PostgreSQL {}", node.str(), target.version)};
+            step.begin();
             const auto answer = agents_.send(
                 node, Order::check,
-                {{"target", target}, {"survey", *survey}, {"primary", node == primary_}, {"chooses_methods", true}});
+                {{"target", target}, {"survey", *survey}, {"primary", node == primary()}, {"chooses_methods", true}});
             if (!answer) return fail(answer.error());
             const auto& checked = result.nodes.emplace_back(answer->get<NodeCheck>());
-            report(server::step_of("check", what, checked.problems.empty() ? StepState::done : StepState::failed, "",
-                                   to_ms(cluster_.clock().now() - began)));
+            step.end_as(checked.problems.empty() ? StepState::done : StepState::failed, "");
         }
-        result.keeper = choose_methods(result.nodes, config().policy, options_.may_link);
+        result.keeper = choose_methods(result.nodes, config().policy, may_link_);
         estimate_downtime(result, survey->get<Survey>(), config().policy);
         return result;
     }
@@ -94,14 +94,14 @@ class UpgradeCommand {
         if (const auto problem = checked->first_problem()) return fail(*problem);
 
         auto operation = operation::new_operation(OperationKind::upgrade, fmt::format("upgrade to {}", target.version));
-        operation.steps = upgrade_steps(primary_, checked->old_version, target.version);
+        operation.steps = upgrade_steps(primary(), checked->old_version, target.version);
         target.keeper = checked->keeper;
         for (const auto& node : checked->nodes) target.methods[node.node] = node.method;
         return carry_out(operation, target, check_text(*checked, {}));
     }
 
     Result<PlannedOperation> roll_back() {
-        if (is_worker_needed(config().state_dir)) return roll_back_running_upgrade();
+        if (operation::is_worker_needed(config().state_dir)) return roll_back_running_upgrade();
         const auto states = read_states(true);
         if (!states) return fail(states.error());
         for (const auto& [node, state] : *states) {
@@ -115,12 +115,12 @@ class UpgradeCommand {
 
         if (auto kept = check_keeper(*states); !kept) return fail(kept.error());
 
-        const auto& state = states->at(primary_);
+        const auto& state = states->at(primary());
         const int old_version = state.at("old_version");
-        const auto writes = agents_.send(primary_, Order::writes);
+        const auto writes = agents_.send(primary(), Order::writes);
         if (!writes) return fail(writes.error());
         auto operation = operation::new_operation(OperationKind::rollback, fmt::format("rollback to {}", old_version));
-        operation.steps = rollback_steps(primary_, old_version, state.at("new_version"));
+        operation.steps = rollback_steps(primary(), old_version, state.at("new_version"));
         // Statistics lag, and begin anew on a promoted standby, so they prove no absence of writes.
         const auto known = writes->get<std::string>();
         return carry_out(operation, {},
@@ -139,51 +139,22 @@ class UpgradeCommand {
             return fail(ErrorCode::refused, "there is no upgrade to finish", "pgcm upgrade --to VERSION");
 
         auto operation = operation::new_operation(OperationKind::finish_upgrade, "end of the upgrade");
-        operation.steps = finish_steps(config(), primary_);
+        operation.steps = finish_steps(config(), primary());
         return carry_out(operation, {},
                          "These copies will be deleted, and no rollback is possible afterwards:" + directories);
     }
 
-    Result<PlannedOperation> abandon(bool to_old_version) {
+    Result<OperationReport> abandon(bool to_old_version) {
         const auto record = running_record();
         if (!record) return fail(record.error());
-        auto operation =
-            operation::new_operation(record->operation.kind, "abandon the upgrade on " + config().local->str());
-        auto& step = operation.steps.emplace_back(operation::PlannedStep{
-            operation::PlannedStepKind::release, "start the server as a standby, and release the agent"});
-
-        const auto& coordinator = *cluster_.probe().find(record->coordinator);
-        if (record->coordinator != config().local && accepts_as(Role::primary, coordinator))
-            return fail(ErrorCode::refused, record->coordinator.str() + " is running, and continues the upgrade",
-                        "to stop it, run `pgcm upgrade --rollback` on that host");
-        if (auto possible = to_old_version ? check_keeper_answers(*record) : Result<void>{}; !possible)
-            return fail(possible.error());
-
-        auto plan =
-            fmt::format("This host leaves the upgrade. You guarantee that {} stays down until it has done the same.",
-                        record->coordinator.str());
-        if (record->coordinator == config().local)
-            plan = "This host leaves the upgrade, and its server starts as a standby.";
-        if (to_old_version && record->has_new_data) plan += " " + loss_text(record->stopped_at);
-        if (auto agreed = options_.agree(plan); !agreed) return fail(agreed.error());
-        if (options_.dry_run) return operation;
-
-        step.begin(cluster_.clock().wall());
-        const auto ended = ask_local_worker(to_old_version ? LocalRequest::abandon_to_old : LocalRequest::abandon);
-        if (!ended) return fail(ended.error());
-        step.end("", cluster_.clock().wall());
-        report(step.report());
-        return operation;
+        if (!to_old_version) return Command::abandon(*record, LocalRequest::abandon, "");
+        if (const auto possible = check_keeper_answers(*record); !possible) return fail(possible.error());
+        return Command::abandon(*record, LocalRequest::abandon_to_old,
+                                record->has_new_data ? " " + loss_text(record->stopped_at) : "");
     }
 
   private:
     using States = std::map<NodeName, nlohmann::json>;
-    const config::Config& config() const { return cluster_.config(); }
-
-    void report(const Step& step) const {
-        if (options_.progress) options_.progress(step);
-    }
-
     static std::string loss_text(const std::optional<WallTime>& since) {
         return fmt::format("ALL WRITES SINCE {} WILL BE LOST, including changes of the schema, roles and settings.",
                            since ? output::time(*since) : "THE UPGRADE");
@@ -192,7 +163,7 @@ class UpgradeCommand {
     static bool is_spent(const States::value_type& state) { return state.second.value("old_copy_spent", false); }
 
     Result<void> check_keeper(const States& states) const {
-        const auto& of_primary = *states.find(primary_);
+        const auto& of_primary = *states.find(primary());
         const auto keeper = NodeName::make(of_primary.second.value("keeper", "")).value_or(NodeName{});
         if (!is_spent(of_primary) || states.contains(keeper)) return {};
         return fail(
@@ -219,38 +190,18 @@ class UpgradeCommand {
         if (names.empty()) return "";
 
         auto text = fmt::format("\nThe old data of {} was linked, and is cloned again.", names);
-        if (is_spent(*states.find(primary_)))
+        if (is_spent(*states.find(primary())))
             text += fmt::format(" Writes stop until the primary has its clone; a switchover to {} first avoids that.",
-                                states.at(primary_).value("keeper", ""));
+                                states.at(primary()).value("keeper", ""));
         return text;
     }
 
     Result<void> check_cluster(bool stops_primary) {
-        if (!has_unix_users()) return fail(ErrorCode::usage, "this command is not supported on Windows");
-        const auto& view = cluster_.probe();
-        auto ready = operation::check_agents_can_operate(cluster_);
-        if (!ready) return ready;
-        primary_ = cluster_.primary().value();
-
-        nodes_ = {primary_};
-        for (const auto* node : view.servers()) {
-            if (node->node == primary_) continue;
-            if (!accepts_as(Role::standby, *node) || !has_session(*node, agent_session(node->node)))
-                return fail(ErrorCode::refused,
-                            fmt::format("the server or the agent of {} is not running, and all nodes take part",
-                                        node->node.str()),
-                            "start it, or remove the node; see `pgcm status`");
-            nodes_.push_back(node->node);
-        }
+        if (auto found = find_all_nodes(); !found) return found;
         return stops_primary ? cluster_.run(node::check_poolers(config())) : Result<void>{};
     }
 
     Result<States> read_states(bool stops_primary) {
-        // The workers of the last operation end a moment after it.
-        cluster_.wait_until(5s, [](const View& view) {
-            return std::ranges::all_of(
-                view.servers(), [](const Observation* node) { return has_session(*node, agent_session(node->node)); });
-        });
         const auto ready = check_cluster(stops_primary).and_then([this] { return agents_.open(nodes_); });
         if (!ready) return fail(ready.error());
 
@@ -265,35 +216,17 @@ class UpgradeCommand {
 
     Result<PlannedOperation> carry_out(const PlannedOperation& operation, const Target& target,
                                        const std::string& plan) {
-        if (auto agreed = options_.agree(plan); !agreed) return fail(agreed.error());
-        if (options_.dry_run) return operation;
-
-        // The coordinator needs the other agents, and each serves one client.
-        for (const auto& node : nodes_)
-            if (node != primary_) agents_.close(node);
-        const auto begun = agents_.send(primary_, Order::begin, begin_arguments(operation, primary_, target));
-        agents_.close(primary_);
-        if (!begun) return fail(begun.error());
-        return operation::follow_operation(cluster_, operation.id, {options_.progress, upgrade_patience})
-            .and_then(operation::outcome_of);
+        return Command::carry_out(operation, plan, upgrade_patience, [&] {
+            return agents_.send(primary(), Order::begin, begin_arguments(operation, primary(), target));
+        });
     }
 
     Result<UpgradeRecord> running_record() const {
         const auto record = load_record(config().state_dir);
         if (!record) return fail(record.error());
-        if (!*record || !config().local || !is_worker_needed(config().state_dir))
+        if (!*record || !config().local || !operation::is_worker_needed(config().state_dir))
             return fail(ErrorCode::refused, "no upgrade is in progress on this host", "pgcm operation");
         return **record;
-    }
-
-    Result<void> ask_local_worker(LocalRequest request) {
-        if (auto written = write_request(config().state_dir, request); !written) return written;
-        const auto timeout = 10 * config().command_timeout;
-        if (cluster_.wait_until(timeout, [this](const View&) { return !is_worker_needed(config().state_dir); }))
-            return {};
-        return fail(ErrorCode::timeout,
-                    fmt::format("the worker has not ended within {}; the request stands", output::duration(timeout)),
-                    "check that pgcm-watch runs, and see " + config().state_dir + "/worker.log");
     }
 
     // The agents are held, so the request goes to the worker on this host.
@@ -317,7 +250,8 @@ class UpgradeCommand {
         if (auto agreed = options_.agree(plan); !agreed) return fail(agreed.error());
         if (options_.dry_run) return operation;
 
-        if (auto written = write_request(config().state_dir, LocalRequest::rollback); !written)
+        if (auto written = operation::write_request(config().state_dir, record->operation, LocalRequest::rollback);
+            !written)
             return fail(written.error());
         auto ended = operation::follow_operation(cluster_, record->operation.id, {options_.progress, upgrade_patience});
         if (ended && ended->state == operation::OperationState::done)
@@ -328,11 +262,7 @@ class UpgradeCommand {
         });
     }
 
-    operation::BlockingCluster cluster_;
-    CommandOptions options_;
-    OrderClient agents_;
-    NodeName primary_;
-    std::vector<NodeName> nodes_;  // the primary first
+    bool may_link_;
 };
 
 }  // namespace
@@ -354,8 +284,8 @@ Result<PlannedOperation> finish_upgrade(const config::Config& config, const Comm
     return UpgradeCommand{config, options}.finish();
 }
 
-Result<PlannedOperation> abandon_upgrade(const config::Config& config, bool to_old_version,
-                                         const CommandOptions& options) {
+Result<OperationReport> abandon_upgrade(const config::Config& config, bool to_old_version,
+                                        const CommandOptions& options) {
     return UpgradeCommand{config, options}.abandon(to_old_version);
 }
 

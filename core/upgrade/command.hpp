@@ -1,6 +1,6 @@
 #pragma once
 // `pgcm upgrade`: checks the nodes, hands the operation to the primary's agent, and reports its progress.
-#include "commands/commands.hpp"
+#include "operation/command.hpp"
 #include "output/table.hpp"
 #include "upgrade/node_check.hpp"
 
@@ -20,10 +20,7 @@ struct UpgradeCheck {
 std::string check_text(const UpgradeCheck& check, const output::Style& style);
 std::string check_json(const UpgradeCheck& check);
 
-struct CommandOptions {
-    bool dry_run = false;
-    commands::Progress progress{};  // may be empty
-    commands::Agree agree{};        // is told the plan also in a dry run
+struct CommandOptions : operation::CommandOptions {
     bool may_link = true;
 };
 
@@ -35,7 +32,7 @@ Result<PlannedOperation> run_upgrade(const config::Config& config, const Target&
 Result<PlannedOperation> roll_back(const config::Config& config, const CommandOptions& options);
 Result<PlannedOperation> finish_upgrade(const config::Config& config, const CommandOptions& options);
 // Ends this host's part in an upgrade whose coordinator is lost.
-Result<PlannedOperation> abandon_upgrade(const config::Config& config, bool to_old_version,
-                                         const CommandOptions& options);
+Result<OperationReport> abandon_upgrade(const config::Config& config, bool to_old_version,
+                                        const CommandOptions& options);
 
 }  // namespace pgcm::upgrade

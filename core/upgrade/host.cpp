@@ -3,20 +3,16 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "model/assert.hpp"
 #include "node/blocking_server.hpp"
 #include "node/state_store.hpp"
-#include "node/workers.hpp"
-#include "operation/blocking_cluster.hpp"
-#include "operation/store.hpp"
-#include "os/blocking.hpp"
-#include "os/clock.hpp"
-#include "os/files.hpp"
 #include "os/tree.hpp"
 #include "server/data_directory/used_places.hpp"
 #include "upgrade/access.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/clean_stop.hpp"
 #include "upgrade/layout.hpp"
+#include "upgrade/participant.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -80,6 +76,13 @@ bool has_space_for_second(const Copy& copy) {
         places, [&](const std::string& place) { return free_bytes_at(place) >= needed[file_system_of(place)]; });
 }
 
+// Of a held agent.
+Result<void> raise_term(const std::string& state_dir, Term term) {
+    auto state = node::load_state(state_dir, boot_id()).state;
+    if (std::exchange(state.asked, term) >= term) return {};
+    return node::store_state(state_dir, node::state_document(state, boot_id()));
+}
+
 asio::awaitable<Result<OperationReport>> clone_from(const config::Config& config, NodeName source, bool is_standby) {
     const SystemClock clock;
     postgres::Resolver resolver;
@@ -97,16 +100,6 @@ asio::awaitable<Result<OperationReport>> clone_from(const config::Config& config
 
 }  // namespace
 
-std::string held_session(const NodeName& node) {
-    const auto of_agent = agent_session(node);
-    return "pgcm-holds" + of_agent.substr(of_agent.find('/'));
-}
-
-std::string unseeded_session(const NodeName& node) {
-    const auto of_agent = agent_session(node);
-    return "pgcm-fetch" + of_agent.substr(of_agent.find('/'));
-}
-
 const Copy& UpgradeHost::current() const {
     return config_.server.data_dir == record_.new_copy.paths.data_dir ? record_.new_copy : record_.old_copy;
 }
@@ -115,50 +108,35 @@ const Copy& UpgradeHost::unused() const {
     return &current() == &record_.new_copy ? record_.old_copy : record_.new_copy;
 }
 
-config::Config UpgradeHost::config_of(const Copy& copy) const {
+Result<void> UpgradeHost::kill(const Copy& copy) const {
     auto config = config_;
     copy.paths.apply_to(config.server);
-    return config;
+    return stop_server(config, server::StopMode::immediate);
 }
 
-bool UpgradeHost::is_running(const Copy& copy) const {
-    reap_ended();
-    return !server_processes(ServedDirectory{real_place(copy.paths.data_dir)}).empty();
-}
-
-bool UpgradeHost::is_standby(const Copy& copy) const {
-    return exists(copy.paths.data_dir + "/standby.signal").value_or(true);
-}
-
-Result<void> UpgradeHost::stop(const Copy& copy, server::StopMode mode) const {
-    if (!is_running(copy)) return {};
-    if (mode != server::StopMode::clean || &copy != &current())
-        return node::on_server(config_of(copy),
-                               [&](server::LocalServer& server) { return server.stop(mode, config_.command_timeout); });
+Result<void> UpgradeHost::stop() {
+    if (!is_running()) return {};
 
     const SystemClock clock;
     operation::PlannedStep step{operation::PlannedStepKind::stop,
                                 "disconnect the WAL consumers that had not confirmed all WAL"};
     step.begin(clock.wall());
-    const auto stalled = stop_despite_consumers(config_, copy);
+    const auto stalled = stop_despite_consumers(config_, current());
     if (!stalled) return fail(stalled.error());
     step.end(stalled, clock.wall());
-    if (!stalled->empty()) operation::record_in_history(config_, record_.operation, step);
+    if (!stalled->empty()) cluster_.record_in_history(record_.operation, step);
     return {};
 }
 
-Result<void> UpgradeHost::start(bool as_is) const {
-    if (is_running(current())) return {};
+Result<void> UpgradeHost::start(bool as_is) {
+    if (is_running()) return {};
     if (&current() == &record_.old_copy && record_.is_old_copy_spent)
         return fail(ErrorCode::refused, "the old copy shares its files with the new one, and must not start");
-    if (auto enabled = enable_old_copy(); !enabled) return enabled;
-
-    const auto pid = node::on_server(
-        config_, [&](server::LocalServer& server) { return server.start(as_is, config_.command_timeout); });
-    return pid.map([](int) {});
+    return enable_old_copy().and_then([&] { return WorkerHost::start(as_is); });
 }
 
 Result<void> UpgradeHost::spend_old_copy() {
+    PGCM_ASSERT(&current() == &record_.new_copy);
     record_.is_old_copy_spent = true;
     auto done = save();
     if (done) done = rename_control_file(record_.old_copy, "", spent_suffix);
@@ -179,6 +157,7 @@ Result<void> UpgradeHost::enable_old_copy() const {
 
 // Keeps the configuration, and the link of pg_wal, for the clone.
 Result<void> UpgradeHost::empty_old_copy() const {
+    PGCM_ASSERT(record_.is_old_copy_spent);
     const auto& data_dir = record_.old_copy.paths.data_dir;
     const auto& other = record_.new_copy.paths;
     auto in_use =
@@ -199,7 +178,7 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
         return fail(source.str() + " has the old version's data, and is no longer a node");
     const auto access = access_of(record_.old_copy);
     auto done = select(record_.old_copy);
-    if (done) done = stop(record_.old_copy, server::StopMode::immediate);
+    if (done) done = kill(record_.old_copy);
     if (done) done = forget_rejoin();
     // The clone has the source's files instead. An interrupted attempt has saved them already.
     const auto& data_dir = record_.old_copy.paths.data_dir;
@@ -230,7 +209,7 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
 
 Result<void> UpgradeHost::select(const Copy& copy) {
     if (&copy == &current()) return {};
-    auto done = stop(current(), server::StopMode::clean);
+    auto done = stop();
     if (done) done = forget_rejoin();
     for (const auto* name : {"/state.json", "/lease.json", "/server/server_log"})
         if (done && exists(config_.state_dir + name).value_or(true)) done = remove_file(config_.state_dir + name);
@@ -244,14 +223,10 @@ Result<void> UpgradeHost::select(const Copy& copy) {
     return {};
 }
 
-Result<void> UpgradeHost::forget_rejoin() const {
-    return node::on_server(config_, [](server::LocalServer& server) { return server.data().remove_operation(); });
-}
-
 Result<std::string> UpgradeHost::remove_unused_copy() const {
     if (has_one_copy()) return "it has one copy";
     // The file may have been edited to name a third directory, or the same one by another path.
-    if (is_running(unused()))
+    if (runs_in(unused().paths.data_dir))
         return fail(ErrorCode::refused, "a server runs in " + unused().paths.data_dir, "stop it, or correct pgcm.toml");
     return remove_files_of(unused()).map([this](const Paths& kept) {
         if (kept.empty()) return unused().paths.data_dir;
@@ -269,7 +244,7 @@ Result<Paths> UpgradeHost::remove_files_of(const Copy& copy) const {
     const auto& live = config_.server;
     if (data_dir == resolved_path(live.data_dir))
         return fail(ErrorCode::refused, "cannot remove " + copy.paths.data_dir + ": it is the data directory in use");
-    if (auto stopped = stop(copy, server::StopMode::immediate); !stopped) return fail(stopped.error());
+    if (auto stopped = kill(copy); !stopped) return fail(stopped.error());
 
     auto in_use = server::places_in_use({live.data_dir, live.bin_dir, live.config_file, config_.state_dir + "/server"});
     in_use.push_back(config_.path);
@@ -302,36 +277,25 @@ Result<Paths> UpgradeHost::remove_files_of(const Copy& copy) const {
     return all_kept;
 }
 
-Result<void> UpgradeHost::hold_agent() {
-    return block_on(hold_.begin("upgrade", config_.command_timeout));
-}
-
-Result<void> UpgradeHost::release_agent() {
-    return hold_.release();
-}
-
-Result<void> UpgradeHost::end_operation() {
-    auto done = release_agent();
+Result<void> UpgradeHost::close_record() {
     const bool is_unchanged = &current() == &record_.old_copy && !record_.has_new_data;
     record_.has_ended = true;
     // The directory of a removed copy stays if it is a mount point, or has other files.
     const bool is_finished = record_.operation.kind == OperationKind::finish_upgrade && !record_.operation.error;
     const bool is_over =
         is_unchanged || is_finished || has_one_copy() || !exists(unused().paths.data_dir).value_or(true);
-    if (done && is_unchanged) done = remove(record_.new_copy);
-    if (done) done = write_request(config_.state_dir, std::nullopt);
-    if (done) done = is_over ? remove_record(config_.state_dir) : save();
-    return done.and_then([this] { return remove_file(node::upgrade_marker(config_.state_dir)); });
+    if (is_unchanged)
+        if (auto removed = remove(record_.new_copy); !removed) return removed;
+    return is_over ? remove_record(config_.state_dir) : save();
 }
 
 // The keeper may have been elected since it left the upgrade.
 Result<void> UpgradeHost::restore_from_keeper() {
-    operation::BlockingCluster cluster{config_};
     const auto runs_old_version = [&](const View& view) {
         const auto* keeper = view.find(record_.keeper);
-        return keeper != nullptr && keeper->server_version.value_or(0) / 10000 == record_.old_copy.version;
+        return keeper != nullptr && major_version_of(*keeper) == record_.old_copy.version;
     };
-    if (!cluster.wait_until(5s, runs_old_version))
+    if (!cluster_.wait_until(5s, runs_old_version))
         return fail(fmt::format("only {} has the old version's data, and does not run it", record_.keeper.str()),
                     "on its host: pgcm upgrade --rollback --abandon");
 
@@ -340,27 +304,21 @@ Result<void> UpgradeHost::restore_from_keeper() {
         const auto& keeper = *view.find(record_.keeper);
         return keeper.role == Role::primary || (position(keeper) && keeper.replayed >= position(keeper));
     };
-    if (!cluster.wait_until(config_.command_timeout, has_replayed_all))
+    if (!cluster_.wait_until(config_.command_timeout, has_replayed_all))
         return fail(record_.keeper.str() + " has not yet replayed all WAL of the old version");
-    return restore_old_copy(record_.keeper, cluster.view().find(record_.keeper)->role == Role::standby);
+    return restore_old_copy(record_.keeper, cluster_.view().find(record_.keeper)->role == Role::standby);
 }
 
-Result<void> UpgradeHost::abandon(LocalRequest request) {
-    const bool is_coordinator = record_.coordinator == config_.local;
-    const bool is_complete = is_coordinator ? record_.has_new_data : record_.is_cloned;
-    // The keeper may be lost, and the new copy is then all that this node has.
-    const bool has_only_new_copy =
-        record_.is_old_copy_spent && exists(control_file_of(record_.new_copy)).value_or(false);
-
-    auto done = hold_agent();
-    if (done && request == LocalRequest::abandon && has_only_new_copy)
-        done = select(record_.new_copy);
-    else if (done && (request == LocalRequest::abandon_to_old || !is_complete))
-        done = select(record_.old_copy);
-    if (done) done = stop(unused(), server::StopMode::immediate);
+Result<void> UpgradeHost::abandon() {
+    const auto plan = plan_abandonment(*this, record_, &current() == &record_.new_copy,
+                                       exists(control_file_of(record_.new_copy)).value_or(false));
+    auto done =
+        hold_agent().and_then([&] { return select(plan.keeps_new_copy ? record_.new_copy : record_.old_copy); });
+    if (done) done = kill(unused());
     if (done && &current() == &record_.old_copy && record_.is_old_copy_spent) done = restore_from_keeper();
-    if (done) done = start(is_standby(current()));
-    return done.and_then([this] { return end_operation(); });
+    if (done) done = raise_term(config_.state_dir, plan.term);
+    if (done) done = start(is_standby());
+    return done.and_then([this] { return end(); });
 }
 
 }  // namespace pgcm::upgrade

@@ -3,21 +3,13 @@
 #include <nlohmann/json.hpp>
 
 #include "model/json_reader.hpp"
-#include "node/workers.hpp"
 #include "os/files.hpp"
+#include "server/operation_files.hpp"
 
 namespace pgcm::upgrade {
 namespace {
 
 using nlohmann::json;
-
-std::string record_path(const std::string& state_dir) {
-    return state_dir + "/upgrade.json";
-}
-
-std::string request_path(const std::string& state_dir) {
-    return state_dir + "/upgrade.request";
-}
 
 json copy_json(const Copy& copy) {
     json document{{"version", copy.version},
@@ -66,27 +58,25 @@ void from_json(const json& document, Target& target) {
 }
 
 Result<std::optional<UpgradeRecord>> load_record(const std::string& state_dir) try {
-    const auto text = read_file(record_path(state_dir));
+    const auto text = read_file(server::upgrade_record_path(state_dir));
     if (!text) return fail(text.error());
     if (!*text) return std::nullopt;
 
     const auto document = read_json(**text);
     const auto node = [&](const char* key) { return NodeName::make(document.at(key).get<std::string>()).value(); };
-    UpgradeRecord record{read_copy(document.at("old")),
+    UpgradeRecord record{{operation::parse_operation(document.at("operation").dump()).value(), node("coordinator"),
+                          document.at("term"), parse_time(document.at("outage_began").get<std::string>())},
+                         read_copy(document.at("old")),
                          read_copy(document.at("new")),
                          document.at("settings").get<server::Parameters>(),
                          node("upgraded_primary"),
                          document.at("has_new_data"),
                          parse_time(document.at("stopped_at").get<std::string>()),
-                         operation::parse_operation(document.at("operation").dump()).value(),
-                         node("coordinator"),
-                         document.at("term"),
                          document.at("committed"),
                          document.at("released"),
                          document.at("goes_back"),
                          document.at("cloned"),
                          document.at("ended"),
-                         parse_time(document.at("outage_began").get<std::string>()),
                          document.at("bin_dir"),
                          document.at("initdb_options").get<std::vector<std::string>>(),
                          document.at("superuser")};
@@ -94,7 +84,7 @@ Result<std::optional<UpgradeRecord>> load_record(const std::string& state_dir) t
     record.is_old_copy_spent = document.value("old_copy_spent", false);
     return record;
 } catch (const std::exception& error) {
-    return fail("could not parse " + record_path(state_dir) + ": " + error.what());
+    return fail("could not parse " + server::upgrade_record_path(state_dir) + ": " + error.what());
 }
 
 Result<void> store_record(const std::string& state_dir, const UpgradeRecord& record) {
@@ -119,7 +109,8 @@ Result<void> store_record(const std::string& state_dir, const UpgradeRecord& rec
                   {"superuser", record.superuser}};
     write_methods(document, record);
     if (record.is_old_copy_spent) document["old_copy_spent"] = true;
-    return write_file(record_path(state_dir), document.dump(2, ' ', true, json::error_handler_t::replace) + "\n");
+    return write_file(server::upgrade_record_path(state_dir),
+                      document.dump(2, ' ', true, json::error_handler_t::replace) + "\n");
 }
 
 std::string site_files_path(const std::string& state_dir) {
@@ -131,20 +122,7 @@ Result<void> remove_record(const std::string& state_dir) {
     const auto site_files = site_files_path(state_dir);
     auto done = remove_tree(site_files);
     if (done) done = remove_tree(site_files + ".new");
-    return done.and_then([&] { return remove_file(record_path(state_dir)); });
-}
-
-std::optional<LocalRequest> read_request(const std::string& state_dir) {
-    return from_name<LocalRequest>(read_file(request_path(state_dir)).value_or("").value_or(""));
-}
-
-Result<void> write_request(const std::string& state_dir, const std::optional<LocalRequest>& request) {
-    if (!request) return remove_file(request_path(state_dir));
-    return write_file(request_path(state_dir), std::string{name_of(*request)});
-}
-
-bool is_worker_needed(const std::string& state_dir) {
-    return exists(node::upgrade_marker(state_dir)).value_or(true);
+    return done.and_then([&] { return remove_file(server::upgrade_record_path(state_dir)); });
 }
 
 }  // namespace pgcm::upgrade

@@ -1,16 +1,17 @@
 #pragma once
 // What one host knows of a major upgrade, from its beginning until `pgcm upgrade --finish` (PROTOCOL.md, "Major
-// upgrades"). It is a file of the state directory, because the servers are down for part of that time.
+// upgrades").
 #include <nlohmann/json_fwd.hpp>
 
 #include "config/upgraded_paths.hpp"
-#include "model/lease.hpp"
-#include "operation/record.hpp"
+#include "operation/host.hpp"
 #include "os/file_transfer.hpp"
 #include "server/data_directory/auto_conf.hpp"
 
 namespace pgcm::upgrade {
 
+using operation::Detail;
+using operation::LocalRequest;
 using operation::OperationKind;
 using operation::PlannedOperation;
 
@@ -31,23 +32,19 @@ struct Copy {
     std::string wal_dir{};  // of a new copy whose pg_wal is a symbolic link
 };
 
-struct UpgradeRecord {
+struct UpgradeRecord : operation::HostRecord {
     Copy old_copy, new_copy;
     server::Parameters settings;  // of the new copy
     NodeName upgraded_primary;    // whose old copy is that of a primary
     bool has_new_data = false;    // the new copy was started or cloned, and may have commits that the old one lacks
     std::optional<WallTime> stopped_at;  // when the old version took its last write
 
-    // The operation in progress, or the last one. Only its coordinator has the steps.
-    PlannedOperation operation;
-    NodeName coordinator;
-    Term term = 0;              // higher than all that the agents have used
+    // Of the operation in progress, or the last one.
     bool is_committed = false;  // all agents are held, so the coordinator's server is the only possible primary
     bool is_released = false;   // no longer
     bool goes_back = false;     // the upgrade has failed or was cancelled
     bool is_cloned = false;     // of a standby: its new copy is complete
     bool has_ended = false;
-    std::optional<WallTime> outage_began{};
 
     // Of the coordinator of the upgrade.
     std::string bin_dir{};  // as the operator gave it
@@ -63,19 +60,11 @@ struct UpgradeRecord {
     FileTransfer method_of(const NodeName& node) const;
 };
 
-// An operator's instruction to the local worker, for the time in which no agent takes orders.
-enum class LocalRequest { rollback, abandon, abandon_to_old };
-
 Result<std::optional<UpgradeRecord>> load_record(const std::string& state_dir);
 Result<void> store_record(const std::string& state_dir, const UpgradeRecord& record);
 // Where a rollback keeps a host's own files while it clones the data directory. Removed with the record.
 std::string site_files_path(const std::string& state_dir);
 Result<void> remove_record(const std::string& state_dir);
-
-std::optional<LocalRequest> read_request(const std::string& state_dir);
-Result<void> write_request(const std::string& state_dir, const std::optional<LocalRequest>& request);
-
-bool is_worker_needed(const std::string& state_dir);
 
 void to_json(nlohmann::json& json, const Target& target);
 void from_json(const nlohmann::json& json, Target& target);

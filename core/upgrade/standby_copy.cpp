@@ -4,7 +4,6 @@
 
 #include "commands/commands.hpp"
 #include "node/cipher.hpp"
-#include "operation/store.hpp"
 #include "upgrade/access.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
@@ -84,13 +83,13 @@ class SeededCopy {
         const auto& copy = record_.old_copy;
         const auto has_replayed = [&](const View& view) {
             const auto& server = *view.find(local());
-            return server.replayed > checkpoint || !host_.is_running(copy) ||
+            return server.replayed > checkpoint || !host_.is_running() ||
                    (server.reach == Reach::accepting && position(server) && position(server) <= checkpoint);
         };
         const bool is_delayed = host_.config().find(local())->delay > 0ms;
         if (!cluster_.wait_until(is_delayed ? 0ms : host_.config().command_timeout, has_replayed))
             return fail("this standby has not replayed all WAL of the old version");
-        if (auto stopped = host_.stop(copy, server::StopMode::clean); !stopped) return stopped;
+        if (auto stopped = host_.stop(); !stopped) return stopped;
 
         return server::read_control_data(copy.paths.bin_dir, copy.paths.data_dir)
             .and_then([&](const server::ControlData& control) { return check_fits_seed(seed, control); });
@@ -114,7 +113,7 @@ Result<bool> create_standby_copy(UpgradeHost& host) {
     auto seeded = SeededCopy{host}.create();
     if (!seeded) seeded.error().what += "; cloning the primary instead";
     step.end(seeded.map([] { return std::string{}; }), clock.wall());
-    operation::record_in_history(host.config(), host.record().operation, step);
+    host.cluster().record_in_history(host.record().operation, step);
 
     if (seeded) return true;
     return create_empty_copy(host).map([] { return false; });

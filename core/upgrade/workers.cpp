@@ -1,12 +1,6 @@
 #include "upgrade/workers.hpp"
 
-#include <nlohmann/json.hpp>
-
-#include "model/json_reader.hpp"
 #include "node/backup_status.hpp"
-#include "node/workers.hpp"
-#include "operation/store.hpp"
-#include "os/files.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/node_check.hpp"
 
@@ -20,12 +14,12 @@ class OrderHandler {
     OrderHandler(const config::Config& config, json order, std::optional<UpgradeRecord> record)
         : config_(config), order_(std::move(order)), record_(std::move(record)) {}
 
-    Result<json> execute() {
+    Result<json> execute(Order order) {
         // Its copies are beside the present data directory, which an upgrade leaves.
         if (!record_ && exists(node::restore_kept_marker(config_.state_dir)).value_or(false))
             return fail(ErrorCode::refused, "the last restore is not finished", "pgcm restore --finish");
 
-        switch (from_name<Order>(order_.at("order").get<std::string>()).value()) {
+        switch (order) {
             case Order::survey:
                 return present_copy(config_)
                     .and_then([this](const Copy& copy) { return survey_primary(copy, target().version); })
@@ -38,8 +32,8 @@ class OrderHandler {
                 return present_copy(config_).and_then(describe_writes).map([](const std::string& text) {
                     return json(text);
                 });
-            case Order::begin: return begin(true).map([] { return json(); });
-            case Order::hold: return begin(false).map([] { return json(); });
+            case Order::begin:
+            case Order::hold: return begin().map([] { return json(); });
             case Order::remove_copy: break;
         }
         return remove_copy();
@@ -48,7 +42,7 @@ class OrderHandler {
   private:
     Target target() const { return order_.at("target").get<Target>(); }
 
-    json state() const {
+    json state() {
         if (!record_) return nullptr;
         UpgradeHost host{config_, *record_};
         return {{"old_version", record_->old_copy.version},
@@ -93,37 +87,25 @@ class OrderHandler {
         return record;
     }
 
-    Result<void> begin(bool coordinates) {
+    Result<void> begin() {
         const auto operation = operation::parse_operation(order_.at("operation").get<std::string>()).value();
         const auto coordinator = NodeName::make(order_.at("coordinator").get<std::string>()).value();
-        if (is_worker_needed(config_.state_dir)) {
-            if (record_ && record_->operation.id == operation.id) return {};
-            return fail(ErrorCode::busy, "an upgrade or a restore is in progress", "pgcm operation --wait");
-        }
+        if (auto idle = operation::check_no_worker(config_.state_dir); !idle)
+            return record_ && record_->operation.id == operation.id ? Result<void>{} : idle;
 
         auto record = record_for(operation, coordinator);
         if (!record) return fail(record.error());
         record->operation = operation;
         record->coordinator = coordinator;
+        record->term = order_.value("term", record->term);
         record->is_committed = record->is_released = record->goes_back = record->has_ended = false;
 
-        // The marker comes first: without a record the worker just removes it, but nothing would remove a record.
-        const auto marker = node::upgrade_marker(config_.state_dir);
-        const auto lock = FileLock::take(config_.state_dir + "/upgrade.lock", "upgrade");
-        if (!lock) return fail(lock.error());
-        auto done = write_request(config_.state_dir, std::nullopt).and_then([&] { return write_file(marker, ""); });
-        if (done && coordinates) {
-            operation::BlockingCluster cluster{config_};
-            done = operation::submit_operation(cluster, coordinator, operation);
-        }
-        if (done) done = store_record(config_.state_dir, *record);
-        if (!done) (void)remove_file(marker);
-        return done;
+        return operation::begin_on_host(config_, *record, [&] { return store_record(config_.state_dir, *record); });
     }
 
-    Result<json> remove_copy() const {
+    Result<json> remove_copy() {
         if (!record_) return json("it has one copy");
-        if (is_worker_needed(config_.state_dir)) return fail(ErrorCode::busy, "an upgrade is in progress");
+        if (const auto idle = operation::check_no_worker(config_.state_dir); !idle) return fail(idle.error());
         return UpgradeHost{config_, *record_}.remove_unused_copy().and_then([this](const std::string& detail) {
             return remove_record(config_.state_dir).map([&] { return json(detail); });
         });
@@ -136,27 +118,24 @@ class OrderHandler {
 
 }  // namespace
 
-Result<std::string> execute_order(const config::Config& config, const std::string& order) try {
-    auto record = load_record(config.state_dir);
-    if (!record) return fail(record.error());
-    return OrderHandler{config, read_json(order), std::move(*record)}.execute().map(
-        [](const json& answer) { return answer.dump(-1, ' ', true, json::error_handler_t::replace); });
-} catch (const std::exception& error) {
-    return fail(std::string{"could not parse the order: "} + error.what(), "install the same version on all hosts");
+json begin_arguments(const PlannedOperation& operation, const NodeName& coordinator, const Target& target) {
+    return {
+        {"operation", operation::operation_text(operation)}, {"coordinator", coordinator.str()}, {"target", target}};
+}
+
+Result<json> execute_order(const config::Config& config, Order order, const json& arguments) {
+    return load_record(config.state_dir).and_then([&](const auto& record) {
+        return OrderHandler{config, arguments, record}.execute(order);
+    });
 }
 
 Result<void> work_on_upgrade(const config::Config& config) {
-    const auto lock = FileLock::take(config.state_dir + "/upgrade.lock", "upgrade");
-    // A restore uses the same marker, and may have begun since this worker was chosen.
-    if (!lock || !is_worker_needed(config.state_dir) || exists(config.state_dir + "/restore.json").value_or(true))
-        return {};
-
     auto record = load_record(config.state_dir);
     if (!record) return fail(record.error());
     // A record of an operation that has ended is left from before an order that was interrupted.
-    if (!*record || (*record)->has_ended) return remove_file(node::upgrade_marker(config.state_dir));
+    if (!*record || (*record)->has_ended) return remove_file(server::worker_marker_path(config.state_dir));
 
-    UpgradeHost host{config, std::move(**record)};
+    UpgradeHost host{config, **record};
     return host.record().coordinator == config.local ? coordinate(host) : participate(host);
 }
 

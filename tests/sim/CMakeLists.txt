@@ -11,16 +11,18 @@ add_dependencies(tests_default sim)
 add_dependencies(tests_random sim)
 add_dependencies(tests_random_layouts sim)
 
-# The state machines of a major upgrade, on hosts that lose their workers and their power.
-pgcm_gtest_program(sim_upgrade upgrade/hosts.cpp upgrade/coordinator.cpp upgrade/participant.cpp upgrade/upgrade_test.cpp)
-target_link_libraries(sim_upgrade PRIVATE pgcm_upgrade)
-set_target_properties(sim_upgrade PROPERTIES UNITY_BUILD "$CACHE{CMAKE_UNITY_BUILD}")
-target_include_directories(sim_upgrade PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-pgcm_test(sim_upgrade GROUP default QUICK TIMEOUT 600 COMMAND sim_upgrade)
-
-pgcm_gtest_program(sim_restore restore/restore_test.cpp)
-target_link_libraries(sim_restore PRIVATE pgcm_backup)
-pgcm_test(sim_restore GROUP default QUICK TIMEOUT 600 COMMAND sim_restore)
+# Upgrades, restores and planned work in those worlds.
+file(GLOB sources CONFIGURE_DEPENDS operations/*.cpp)
+add_library(sim_operation_tests OBJECT ${sources})  # tests/mutants runs them too
+target_link_libraries(sim_operation_tests PUBLIC sim_worlds pgcm_backup pgcm_upgrade GTest::gtest)
+target_compile_options(sim_operation_tests PRIVATE $<$<CONFIG:Release>:-O1>)
+set_target_properties(sim_operation_tests PROPERTIES UNITY_BUILD "$CACHE{CMAKE_UNITY_BUILD}")
+add_executable(sim_operations)
+target_link_libraries(sim_operations PRIVATE sim_operation_tests sim_worlds GTest::gtest_main)
+add_dependencies(tests_default sim_operations)
+add_dependencies(tests_random sim_operations)
+pgcm_test(sim_operations GROUP default TIMEOUT 900 COMMAND sim_operations --gtest_filter=-*Sweep* LABELS idle)
+pgcm_test(sim_operations_sweep GROUP random TIMEOUT 3000 COMMAND sim_operations --gtest_filter=*Sweep* LABELS idle)
 
 function(pgcm_sim_test name group)
     pgcm_test(sim_${name} GROUP ${group} TIMEOUT 900 COMMAND ${ARGN} --jobs 2 LABELS idle PROPERTIES PROCESSORS 2)

@@ -4,6 +4,7 @@
 
 #include "failover/decide.hpp"
 #include "failover/membership/members.hpp"
+#include "failover/membership/recovery.hpp"
 #include "failover/update_state.hpp"
 #include "observe.hpp"
 #include "output/document.hpp"
@@ -105,7 +106,7 @@ void Agent::after(nanoseconds delay, std::function<void()> what) {
 }
 
 void Agent::start() {
-    if (lives_ || world_.host(node_).lost || !disk.members.has(node_)) return;
+    if (lives_ || world_.host(node_).lost || world_.host(node_).held || !disk.members.has(node_)) return;
     world_.guard_wakes(node_);  // a program takes longer to begin
     lives_ = true;
     woke_at_ = started_at_ = world_.schedule.now();
@@ -254,7 +255,7 @@ void Agent::tell(const failover::Turn& turn) {
     world_.judged(node_, turn.view, turn.decision);
     if (members_.rules && lease() == nullptr)
         initial_lease_ = failover::initial_lease(turn.view, turn.state, failover_->policy()).value_or(initial_lease_);
-    if (!world_.setting.outside.empty() || members_.rules) look_for_members(turn.view);
+    look_for_members(turn.view);
 }
 
 void Agent::look_for_members(const View& seen) {
@@ -286,6 +287,10 @@ void Agent::adopt_members() {
     if (lease() == nullptr) disk.record = initial_lease_;
     disk.record =
         failover::by_new_list(disk.record, failover_->policy(), policy_of(world_.setting, node_, disk.members));
+    if (failover::recovered_between(members_.edition.term, disk.members.edition.term)) {
+        disk.state = failover::state_after_recovery(failover_->state(), disk.members.edition);
+        disk.record = {};
+    }
     kill();
     world_.at(node, now() + 5ms, [this] { start(); });
 }

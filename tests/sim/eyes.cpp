@@ -160,7 +160,7 @@ void Agent::look_at_host() {
         } else {
             seen.directory_role = server.standby_signal ? DataDirectoryRole::standby : DataDirectoryRole::primary;
             seen.timeline = server.timeline;
-            seen.system_identifier = the_system;
+            seen.system_identifier = system_of(server);
             // A short or a long crash recovery.
             seen.redo = server.shut_down || server.life % 3 == 0 ? lsn_of(0) : Lsn{};
             seen.rewinding = server.rewinding;

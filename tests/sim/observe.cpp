@@ -26,7 +26,7 @@ std::vector<NodeName> all_nodes(const Setting& setting) {
 Observation observe(World& world, Server& server, int number) {
     Observation seen;
     seen.reach = Reach::accepting;
-    seen.server_version = Setting::has(world.setting.older, number) ? 120000 : 150000;
+    seen.server_version = Setting::has(world.setting.older, number) ? 120000 : server.upgraded ? 170000 : 150000;
     server.expire(world.boot(number), idle_limit_of(world.setting));
     seen.vote.emplace();
     if (const auto* holder = server.holder()) {
@@ -40,7 +40,7 @@ Observation observe(World& world, Server& server, int number) {
         seen.role = Role::primary;
         return seen;
     }
-    seen.system_identifier = the_system;
+    seen.system_identifier = system_of(server);
     seen.server_time = date_of(world, number);
     seen.members = world.members_at(server).edition;
     seen.timeline = server.timeline;

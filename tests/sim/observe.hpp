@@ -6,6 +6,9 @@
 namespace pgcm::sim {
 
 inline constexpr std::uint64_t the_system = 7000000000000000001;
+inline std::uint64_t system_of(const Server& server) {
+    return the_system + (server.upgraded ? 1 : 0);
+}
 
 Observation observe(World& world, Server& server, int number);
 // As the server tells it: every host has its own idea of when the world began.

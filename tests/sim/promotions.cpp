@@ -14,7 +14,7 @@ void World::check_lost(int node) {
     const std::unordered_set<Record> kept(wal.begin(), wal.end());
     // What a later primary acknowledged is no matter of one that comes late: it can acknowledge nothing.
     const auto concerns = [&](const Acknowledged& one) {
-        return !setting.by_promises() || one.term <= server(node).term;
+        return one.lineage == server(node).lineage && (!setting.by_promises() || one.term <= server(node).term);
     };
     for (const auto& one : acknowledged_)
         if (!kept.contains(one.row) && concerns(one))

@@ -25,6 +25,7 @@ bool have_other_wal(const Server& one, const Server& other) {
 }  // namespace
 
 bool Agent::can_be_copied(const Server& source) const {
+    if (source.upgraded != world_.server(node_).upgraded) return false;
     return source.writable() || (rejoins_standby_ && source.state == ServerState::up);
 }
 
@@ -94,6 +95,7 @@ void Agent::start_copy_of(int to, const std::function<void(const Error*)>& done)
     if (own.state != ServerState::down) return done(&source_lost);
 
     own.wal = source.wal;
+    own.lineage = source.lineage;
     own.oldest_kept = source.oldest_kept;
     own.timeline = source.timeline;
     own.history = source.history;

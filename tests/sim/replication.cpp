@@ -45,7 +45,7 @@ void World::settle_waits(int node) {
 
 void World::acknowledge(int node, Record row) {
     const auto& s = server(node);
-    acknowledged_.push_back({row, s.term});
+    acknowledged_.push_back({row, s.term, s.lineage});
     if (schedule.now() - std::exchange(acknowledged_at_, schedule.now()) > 1s) committing_since_ = schedule.now();
     if (!setting.by_promises() || s.by_hand) return;
     if (!setting.strict && !writer_counts(node)) return;
@@ -111,6 +111,7 @@ void World::take_timeline(Server& standby, const Server& sender) {
         if (lsn_of(standby.wal.size()) < step->end) timeline = step->timeline;
     if (standby.timeline == timeline) return;
     standby.timeline = timeline;
+    standby.lineage = sender.lineage;
     standby.history = sender.history;
     std::erase_if(standby.history, [&](const TimelineSwitch& step) { return step.timeline >= timeline; });
     // Whoever streams from it in turn is told that the old timeline has come to its end.
@@ -141,7 +142,7 @@ void World::start_stream(int node, int to, int round_trips_before) {
     if (server(node).state != ServerState::up) return;
     send(node, to, [this, node, to, life = server(node).life, timeline = server(to).timeline] {
         auto& source = server(to);
-        if (source.state != ServerState::up || source.witness) return;
+        if (source.state != ServerState::up || source.witness || source.upgraded != server(node).upgraded) return;
         if (!source.slots[static_cast<std::size_t>(node)]) return;
         send(to, node, [this, node, to, life, timeline, source_life = source.life] {
             auto& standby = server(node);

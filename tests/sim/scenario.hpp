@@ -57,6 +57,7 @@ enum class FaultKind {
     crash_postmaster,      // kill -9 of it alone; a busy backend stays
     remove_shared_memory,  // every new login fails until the server is restarted
     damage_data,           // the same, until its data are copied anew; only in stories
+    operation,             // no fault: the Order by which operations/ stores its record
 };
 // How a host stays for ever. Between hosts, a firewall may let connections through in one direction only.
 enum class Abandoned { dead, frozen, no_connections_in, no_connections_out };

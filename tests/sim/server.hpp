@@ -55,6 +55,8 @@ struct Server {
     bool promoting = false;
 
     // on disk
+    bool upgraded = false;  // it has another major version and system identifier
+    int lineage = 0;        // each upgrade, restore and undo makes a new one
     Timeline timeline{1};
     std::vector<TimelineSwitch> history;
     std::vector<Record> wal;

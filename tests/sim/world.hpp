@@ -54,6 +54,7 @@ struct Host {
     HostClock clock;
     bool on = true;
     bool lost = false;  // for good, or its agent is
+    bool held = false;  // by an operation, so its agent does not act
     std::optional<Abandoned> abandoned;
     unsigned boots = 1;
     int paused = 0;  // how many pauses are in force
@@ -197,6 +198,8 @@ class World {
     std::vector<std::vector<int>> cuts;  // from, to: how many cuts are in force
 
   private:
+    friend class Operations;
+
     void begin();
     void schedule_fault(const Fault& fault);
     void strike(const Fault& fault);
@@ -311,6 +314,7 @@ class World {
     struct Acknowledged {
         Record row;
         Term term;  // of the primary
+        int lineage;
     };
     std::vector<Acknowledged> acknowledged_;
     int promotions_ = 0;

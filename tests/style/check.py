@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The house's rules that a machine can see: room walls, one clock, one place for each effect, short functions."""
+"""The house's rules that a machine can see: one clock, one place for each effect, short functions."""
 import pathlib
 import re
 import sys
@@ -39,25 +39,6 @@ EFFECTS = [
 def sources():
     for folder in ("core", "cmd"):
         yield from sorted((ROOT / folder).rglob("*.[ch]pp"))
-
-
-def walls():
-    """What each room may include, as CMakeLists.txt has it: what it links, and what that links."""
-    text = (ROOT / "CMakeLists.txt").read_text(encoding="utf-8")
-    linked = {room: set(others.split()) for room, others in re.findall(r"^pgcm_room\((\w+)([^)]*)\)", text, re.M)}
-    seen = {}
-    for room, others in linked.items():  # in their order: each links only those before it
-        seen[room] = {room}.union(*(seen[other] for other in others))
-    return seen
-
-
-def wall_breaches(name, text, seen=walls()):
-    room = name.split("/")[1]
-    if not name.startswith("core/"):
-        return
-    for included in re.findall(r'#include "([^"]+)"', text):
-        if "/" in included and included.split("/")[0] not in seen[room]:
-            yield f'{name}: the room {room} may not include "{included}"'
 
 
 def code_only(text):
@@ -120,7 +101,7 @@ def main():
         name = path.relative_to(ROOT).as_posix()
         text = path.read_text(encoding="utf-8")
         seen += 1
-        problems += [*wall_breaches(name, text), *effects(name, text), *sizes(name, text)]
+        problems += [*effects(name, text), *sizes(name, text)]
         if path.suffix == ".hpp" and "#pragma once\n//" not in text:
             problems.append(f"{name}: a header begins with a sentence of meaning")
     print("\n".join(problems) or f"{seen} files, all in their rooms")

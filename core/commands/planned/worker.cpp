@@ -6,114 +6,44 @@
 #include "config/load.hpp"
 #include "failover/manual_checks.hpp"
 #include "model/request_expiry.hpp"
-#include "node/workers.hpp"
 #include "operation/command_lock.hpp"
+#include "operation/planned_coordinator.hpp"
 #include "operation/preconditions.hpp"
-#include "operation/store.hpp"
-#include "os/files.hpp"
+#include "operation/worker_host.hpp"
 #include "output/units.hpp"
 #include "postgres/protocol.hpp"
 
 namespace pgcm::commands {
 namespace {
 
-// A switchover that was planned for the night must not happen in the morning.
-constexpr milliseconds longest_delay = std::chrono::minutes{15};
 constexpr milliseconds stop_delay = 3s;
 
-class OperationWorker {
+class PlannedTasks final : public operation::PlannedCoordinator {
   public:
-    explicit OperationWorker(config::Config config) : cluster_(std::move(config), postgres::worker_session) {}
-
-    // Returns whether there may be another step for this process.
-    Result<bool> run_next_step() {
-        const auto primary = find_primary();
-        auto is_alone = primary.and_then([this](const NodeName& node) { return take_lock(node); });
-        if (!is_alone || !*is_alone) return is_alone;
-
-        // An operation that begins at once is covered by the lock of its command.
-        const auto& planned = cluster_.view().find(*primary)->planned;
-        const bool begins_on_schedule = planned && planned->not_before && planned->step.empty();
-        operation::CommandLock lock{config(), "scheduled operation", {}};
-        if (begins_on_schedule && !lock.acquire()) return false;
-
-        auto stored = operation::change_operation(
-            cluster_, *primary, [this](operation::StoredOperation& found) { return begin_step(found); });
-        if (!stored) return fail(stored.error());
-        auto& operation = *stored;
-        auto* step = operation && operation->is_active() ? operation->current_step() : nullptr;
-        if (step == nullptr || step->state != StepState::running) return false;
-
-        const auto outcome = execute(*step);
-        step->end(outcome, cluster_.clock().wall());
-        operation::record_in_history(config(), *operation, *step);
-        const auto index = static_cast<std::size_t>(step - operation->steps.data());
-        return end_step(*operation, index, outcome).map([&] { return outcome.has_value(); });
-    }
+    explicit PlannedTasks(operation::BlockingCluster& servers) : PlannedCoordinator(servers), servers_(servers) {}
 
   private:
-    using Detail = Result<std::string>;
-    const config::Config& config() const { return cluster_.config(); }
+    using Detail = operation::Detail;
 
-    Result<NodeName> find_primary() {
-        cluster_.wait_until(config().command_timeout, [this](const View&) { return cluster_.primary().has_value(); });
-        return cluster_.primary();
+    Result<bool> take_locks(const NodeName& primary) override {
+        const auto key = postgres::lock_arguments(config().cluster, postgres::TurnLock::operation_worker);
+        const auto taken = servers_.query(primary, "SELECT pg_catalog.pg_try_advisory_lock" + key);
+        if (!taken) return fail(taken.error());
+        if (taken->single() != "t") return false;
+
+        // An operation that begins at once is covered by the lock of its command.
+        const auto& planned = cluster_.view().find(primary)->planned;
+        const bool begins_on_schedule = planned && planned->not_before && planned->step.empty();
+        return !begins_on_schedule || command_lock_.acquire().has_value();
     }
 
-    // After a switchover, the agent of the new primary may have started a worker of its own.
-    Result<bool> take_lock(const NodeName& primary) {
-        const auto sql = "SELECT pg_catalog.pg_try_advisory_lock" +
-                         postgres::lock_arguments(config().cluster, postgres::TurnLock::operation_worker);
-        return cluster_.query(primary, sql).map([](const postgres::Table& taken) { return taken.single() == "t"; });
+    bool has_other_worker() const override { return operation::is_worker_needed(config().state_dir); }
+
+    std::string state_before(const operation::PlannedStep& step) override {
+        return step.kind == operation::PlannedStepKind::restart ? start_time_of(step.node) : "";
     }
 
-    Result<void> begin_step(operation::StoredOperation& operation) {
-        const auto now = cluster_.clock().wall();
-        if (!operation || !operation->is_active() || now < operation->not_before.value_or(now)) return {};
-        if (operation->has_coordinator()) return end_if_abandoned(*operation);
-
-        auto* step = operation->current_step();
-        if (step == nullptr) {
-            operation->state = operation::OperationState::done;
-        } else if (step->state == StepState::running) {
-            is_continued_ = true;  // its worker has died
-        } else if (operation->is_cancelled) {
-            operation->state = operation::OperationState::cancelled;
-        } else if (!operation->has_begun() && now > operation->not_before.value_or(now) + longest_delay) {
-            const auto error = fail("no agent could begin it within " + output::duration(longest_delay));
-            step->end(error, now);
-            operation->fail_with(error.value());
-            operation::record_in_history(config(), *operation, *step);
-        } else {
-            if (step->kind == operation::PlannedStepKind::restart) step->before = start_time_of(step->node);
-            step->begin(now);
-        }
-        return {};
-    }
-
-    // Without the coordinator on the primary's host, another node has taken over.
-    Result<void> end_if_abandoned(operation::PlannedOperation& operation) const {
-        if (exists(node::upgrade_marker(config().state_dir)).value_or(true))
-            return fail(ErrorCode::busy, operation.title + " is in progress");
-        operation.fail_with({ErrorCode::failed, operation.title + " was abandoned", "pgcm status; pgcm history"});
-        return {};
-    }
-
-    Result<void> end_step(const operation::PlannedOperation& ours, std::size_t index, const Detail& outcome) {
-        const auto record = [&](operation::StoredOperation& operation) -> Result<void> {
-            const bool is_same = operation && operation->id == ours.id && operation->is_active();
-            if (!is_same || operation->current_step() != &operation->steps.at(index)) return {};
-            operation->steps[index] = ours.steps[index];
-            if (!outcome) operation->fail_with(outcome.error());
-            if (outcome && operation->current_step() == nullptr) operation->state = operation::OperationState::done;
-            return {};
-        };
-        const auto primary = find_primary();
-        if (!primary) return fail(primary.error());
-        return operation::change_operation(cluster_, *primary, record).map([](const operation::StoredOperation&) {});
-    }
-
-    Detail execute(const operation::PlannedStep& step) {
+    Detail execute(const operation::PlannedStep& step) override {
         if (config().find(step.node) == nullptr) return fail(step.node.str() + " is no longer a node of the cluster");
         wait_for_earlier_requests();
         const auto primary = cluster_.primary();
@@ -139,7 +69,7 @@ class OperationWorker {
 
     std::string start_time_of(const NodeName& node) {
         if (config().find(node) == nullptr) return "";
-        const auto time = cluster_.query(node, "SELECT pg_catalog.pg_postmaster_start_time()");
+        const auto time = servers_.query(node, "SELECT pg_catalog.pg_postmaster_start_time()");
         return time ? time->single().value_or("") : "";
     }
 
@@ -161,19 +91,19 @@ class OperationWorker {
 
     Detail restart(const operation::PlannedStep& step) {
         // The node's agent may have just taken the earlier worker's request, and be about to stop the server.
-        if (is_continued_)
+        if (is_repeated_)
             cluster_.wait_until(stop_delay, [&](const View&) { return start_time_of(step.node) != step.before; });
         auto done = wait_until_back(step.node);
         const bool was_restarted = !step.before.empty() && start_time_of(step.node) != step.before;
         if (done && !was_restarted) {
             const auto before = cluster_.view();
             done = primary_for_restart(before, step.node).and_then([&](const NodeName& primary) {
-                return cluster_.run(restart_server(config(), cluster_.resolver(), step.node, primary));
+                return servers_.run(restart_server(config(), servers_.resolver(), step.node, primary));
             });
-            if (done) done = cluster_.run(wait_for_replication(config(), before));
+            if (done) done = servers_.run(wait_for_replication(config(), before));
             if (done) done = wait_until_back(step.node);
         }
-        return done.map([] { return std::string{}; });
+        return done.map(operation::no_detail);
     }
 
     Detail switch_over_from(const operation::PlannedStep& step, const NodeName& primary) {
@@ -205,8 +135,8 @@ class OperationWorker {
             [&](const CommandResult&) { return "end it with: pgcm resume " + shell_quoted(step.node.str()); });
     }
 
-    operation::BlockingCluster cluster_;
-    bool is_continued_ = false;
+    operation::BlockingCluster& servers_;
+    operation::CommandLock command_lock_{config(), "scheduled operation", {}};
 };
 
 }  // namespace
@@ -218,9 +148,9 @@ Result<void> work_on_operation(const std::string& config_file) {
         if (!config) return fail(config.error());
         if (!config->local) return {};
 
-        const auto more = OperationWorker{std::move(*config)}.run_next_step();
-        if (!more) return fail(more.error());
-        if (!*more) return {};
+        operation::BlockingCluster cluster{std::move(*config), postgres::worker_session};
+        PlannedTasks tasks{cluster};
+        if (auto done = tasks.run(); !done || !tasks.has_more_steps()) return done;
     }
 }
 

@@ -86,14 +86,6 @@ std::optional<RecoveryRefusal> against_survivors(const View& view, const Survivo
     return std::nullopt;
 }
 
-bool has_synchronous_standbys(const Observation& primary) {
-    const auto names = read_sync_names(primary.synchronous_standby_names.value_or(""));
-    const auto confirms = [](const Replica& replica) {
-        return replica.sync_state == "sync" || replica.sync_state == "quorum";
-    };
-    return !names || std::ranges::count_if(primary.replicas.value_or(std::vector<Replica>{}), confirms) >= names->count;
-}
-
 bool agent_has_membership(const Observation& node, const Policy& policy) {
     const auto status = node.rules.find(agent_session(node.node));
     if (status == node.rules.end()) return node.hides_agent_status;
@@ -101,6 +93,15 @@ bool agent_has_membership(const Observation& node, const Policy& policy) {
 }
 
 }  // namespace
+
+bool can_commit(const Observation& primary) {
+    if (!accepts_as(Role::primary, primary)) return false;
+    const auto names = read_sync_names(primary.synchronous_standby_names.value_or(""));
+    const auto confirms = [](const Replica& replica) {
+        return replica.sync_state == "sync" || replica.sync_state == "quorum";
+    };
+    return !names || std::ranges::count_if(primary.replicas.value_or(std::vector<Replica>{}), confirms) >= names->count;
+}
 
 bool reaches_majority(const View& view) {
     const auto voters = view.voters();
@@ -144,7 +145,7 @@ bool is_recovery_complete(const View& view, const Policy& policy) {
         const auto& upstream = source_of(*policy.find(node->node), view, primary);
         return agent_has_membership(*node, policy) && (node == &primary || streams(*node, upstream, policy));
     };
-    return has_synchronous_standbys(primary) && std::ranges::all_of(view.servers(), is_ready);
+    return can_commit(primary) && std::ranges::all_of(view.servers(), is_ready);
 }
 
 const Observation* recovery_after(Edition known, const View& view) {

@@ -58,6 +58,8 @@ struct RecoveryPlan {
     bool operator==(const RecoveryPlan&) const = default;
 };
 
+// It is a primary, and has the synchronous standbys that its commits wait for.
+bool can_commit(const Observation& primary);
 bool reaches_majority(const View& view);
 
 // The view must have a local node; `state` is that of its agent.

@@ -3,7 +3,6 @@
 
 #include "backup/branches.hpp"
 #include "backup/options_file.hpp"
-#include "backup/restore_rules.hpp"
 #include "backup/retention.hpp"
 #include "backup/schedule.hpp"
 #include "backup/side_copy.hpp"
@@ -235,23 +234,6 @@ TEST(Window, TravelsInTheStatusMessage) {
     EXPECT_EQ(parse_backup_window(to_string(window)), window);
     EXPECT_EQ(parse_backup_window(",,"), BackupWindow{});
     EXPECT_FALSE(parse_backup_window(""));
-}
-
-TEST(RestoreSteps, AFailureGoesBackUntilThePrimaryHasStopped) {
-    RestoreRecord record;
-    record.coordinator = NodeName::make("a").value();
-    record.operation.steps = restore_steps(record);
-    while (task_of(*record.operation.current_step()) != CoordinatorTask::stop_server) end_step(record, "", noon);
-    EXPECT_FALSE(can_be_cancelled(record));
-
-    auto failed = record;
-    EXPECT_EQ(end_step(failed, fail("no"), noon), StepEnd::next);
-    EXPECT_EQ(task_of(*failed.operation.current_step()), CoordinatorTask::start_old);
-    EXPECT_EQ(failed.operation.error.value().what, "no; the cluster keeps its data");
-
-    end_step(record, "", noon);
-    EXPECT_EQ(end_step(record, fail("no"), noon), StepEnd::repeat);
-    EXPECT_EQ(task_of(*record.operation.current_step()), CoordinatorTask::promote);
 }
 
 }  // namespace

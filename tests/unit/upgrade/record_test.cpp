@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "../temporary_folder.hpp"
-#include "os/files.hpp"
+#include "operation/worker_host.hpp"
 
 namespace pgcm::upgrade {
 namespace {
@@ -120,16 +120,17 @@ TEST_F(StoredUpgrade, that_is_damaged_is_an_error_and_not_the_absence_of_an_upgr
 }
 
 TEST_F(StoredUpgrade, has_at_most_one_request) {
-    EXPECT_FALSE(read_request(state.path()));
+    const PlannedOperation upgrade{OperationKind::upgrade, ""};
+    EXPECT_FALSE(read_request(state.path(), upgrade));
     for (const auto request : {LocalRequest::rollback, LocalRequest::abandon_to_old, LocalRequest::abandon}) {
-        ASSERT_TRUE(write_request(state.path(), request));
-        EXPECT_EQ(read_request(state.path()), request);
+        ASSERT_TRUE(write_request(state.path(), upgrade, request));
+        EXPECT_EQ(read_request(state.path(), upgrade), request);
     }
-    ASSERT_TRUE(write_request(state.path(), std::nullopt));
-    EXPECT_FALSE(read_request(state.path()));
+    ASSERT_TRUE(write_request(state.path(), upgrade, std::nullopt));
+    EXPECT_FALSE(read_request(state.path(), upgrade));
 
     state.write("upgrade.request", "roll");
-    EXPECT_FALSE(read_request(state.path()));
+    EXPECT_FALSE(read_request(state.path(), upgrade));
 }
 
 TEST(UpgradeTarget, travels_as_json) {

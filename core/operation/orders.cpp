@@ -1,7 +1,7 @@
-#include "upgrade/order_client.hpp"
+#include "operation/orders.hpp"
 #include "model/json_reader.hpp"
 
-namespace pgcm::upgrade {
+namespace pgcm::operation {
 namespace {
 
 Error on_node(const NodeName& node, Error error) {
@@ -11,12 +11,12 @@ Error on_node(const NodeName& node, Error error) {
 
 }  // namespace
 
-OrderClient::OrderClient(operation::BlockingCluster& cluster) : cluster_(cluster), config_(cluster.config()) {
+OrderClient::OrderClient(BlockingCluster& cluster) : cluster_(cluster), config_(cluster.config()) {
     // Checking or removing a copy takes longer than a statement.
     config_.command_timeout *= 10;
 }
 
-operation::AdminClient& OrderClient::client_of(const NodeName& node) {
+AdminClient& OrderClient::client_of(const NodeName& node) {
     return clients_.try_emplace(node, cluster_.executor(), cluster_.resolver(), config_, node).first->second;
 }
 
@@ -27,16 +27,10 @@ Result<void> OrderClient::open(const std::vector<NodeName>& nodes) {
     return {};
 }
 
-Result<nlohmann::json> OrderClient::send(const NodeName& node, Order order, nlohmann::json arguments) {
-    arguments["order"] = name_of(order);
-    return send(node, arguments);
-}
-
-Result<nlohmann::json> OrderClient::send(const NodeName& node, const nlohmann::json& order) {
+Result<nlohmann::json> OrderClient::send_document(const NodeName& node, const nlohmann::json& order) {
     auto& client = client_of(node);
-    const auto text = order.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
     const auto answer = cluster_.run(client.authenticate()).and_then([&] {
-        return cluster_.run(client.call(postgres::AdminRequest::upgrade, {text}));
+        return cluster_.run(client.call(postgres::AdminRequest::upgrade, {json_text(order)}));
     });
     if (!answer) return fail(on_node(node, answer.error()));
 
@@ -45,9 +39,14 @@ Result<nlohmann::json> OrderClient::send(const NodeName& node, const nlohmann::j
     return document;
 }
 
-nlohmann::json begin_arguments(const PlannedOperation& operation, const NodeName& coordinator, const Target& target) {
-    return {
-        {"operation", operation::operation_text(operation)}, {"coordinator", coordinator.str()}, {"target", target}};
+Result<std::string> dispatch_order(const config::Config& config, const std::string& text,
+                                   const std::vector<OrderHandler>& handlers) try {
+    const auto order = read_json(text);
+    for (const auto& handler : handlers)
+        if (order.contains(handler.key)) return handler.execute(config, order).map(json_text);
+    return fail("the agent does not know the order", "install the same version on all hosts");
+} catch (const std::exception& error) {
+    return fail(std::string{"could not parse the order: "} + error.what(), "install the same version on all hosts");
 }
 
-}  // namespace pgcm::upgrade
+}  // namespace pgcm::operation

@@ -1,0 +1,10 @@
+# Fails if a source of FOLDER includes a header of a module that is not in ALLOWED, which has "|" between the names.
+file(GLOB_RECURSE files ${FOLDER}/*.cpp ${FOLDER}/*.hpp)
+foreach(file IN LISTS files)
+    file(STRINGS ${file} includes REGEX "^#include \"[^\"]+/")
+    list(FILTER includes EXCLUDE REGEX "\"(${ALLOWED})/[^.]")
+    if(includes)
+        message(FATAL_ERROR "${file} uses a module that CMakeLists.txt does not list for it: ${includes}")
+    endif()
+endforeach()
+file(TOUCH ${STAMP})
