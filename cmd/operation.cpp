@@ -2,11 +2,16 @@
 #include <fmt/format.h>
 
 #include <iostream>
+#include <nlohmann/json.hpp>
 
 #include "exit.hpp"
+#include "model/json_reader.hpp"
+#include "model/unfinished_operation.hpp"
 #include "output/human.hpp"
 #include "output/units.hpp"
+#include "output/words.hpp"
 #include "planned.hpp"
+#include "server/operation_files.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -20,10 +25,30 @@ std::string state_in_words(const PlannedOperation& operation) {
     return "in progress";
 }
 
-Result<int> print_operation(const PlannedOperation& operation, bool dry_run, const Options& options) {
-    if (!options.for_people()) return print(operation::operation_text(operation, 2));
-    const auto title = fmt::format("{}, by {}: {}", operation.title, operation.by, state_in_words(operation));
-    return print(output::operation_text(title, operation.report(dry_run), {}, options.style()));
+// `unfinished` names the commands for it.
+Result<int> print_operation(const PlannedOperation& operation, bool dry_run, const Options& options,
+                            const std::optional<Alert>& unfinished = {}) {
+    if (options.for_people()) {
+        const auto title = fmt::format("{}, by {}: {}", operation.title, operation.by, state_in_words(operation));
+        const auto advice = unfinished ? "\n" + output::words(*unfinished) : "";
+        return print(output::operation_text(title, operation.report(dry_run), {}, options.style()) +
+                     advice.substr(0, advice.rfind(';')));
+    }
+
+    auto document = read_ordered_json(operation::operation_text(operation));
+    for (const auto& [key, value] : unfinished.value_or(Alert{}).facts) {
+        if (key == "coordinator") document[key] = std::get<std::string>(value);
+        if (key == "wait" || key == "cancel" || key == "rollback" || key == "abandon")
+            document["commands"][key] = std::get<std::string>(value);
+    }
+    return print(document.dump(2, ' ', true));
+}
+
+// This host's record needs no server, and the primary may have gone on without it.
+operation::StoredOperation operation_to_show(const config::Config& config, const operation::StoredOperation& stored) {
+    const auto [own, document] = server::read_recorded_operation(config.state_dir);
+    const bool is_published = own && stored && stored->id == own->id && stored->is_active();
+    return !own || is_published ? stored : operation::parse_operation(document);
 }
 
 Result<int> show_operation(bool waits, const Options& options) {
@@ -34,12 +59,17 @@ Result<int> show_operation(bool waits, const Options& options) {
                        [&](const View&) { return cluster.primary().has_value(); });
     const auto stored =
         cluster.primary().and_then([&](const NodeName& primary) { return cluster.read_operation(primary); });
+    const auto unfinished = unfinished_operation(cluster.view(), config->policy.instance);
+    if (const auto shown = operation_to_show(*config, stored.value_or(std::nullopt)); shown && !waits)
+        if (auto printed = print_operation(*shown, false, options, shown->is_active() ? unfinished : std::nullopt);
+            !printed || stored)
+            return printed;
     if (!stored) return fail(stored.error());
     if (!*stored)
         return print(options.for_people() ? "no operation" : R"({"state":"none","schema":"pgcm.planned_operation/1"})");
 
     const auto& operation = **stored;
-    if (!waits) return print_operation(operation, false, options);
+    if (!waits) return print_operation(operation, false, options, unfinished);
     const auto patience = operation.has_coordinator() ? no_deadline : 0ms;
     const auto ended = operation::follow_operation(cluster, operation.id, {progress(options), patience})
                            .and_then(operation::outcome_of);

@@ -57,7 +57,7 @@ class Runner {
         note(options_.dry_run ? "begins in dry-run mode" : "begins");
         int code = 0;
         do {
-            if (auto done = observe_during_upgrade(remembered); !done) return fail(done.error());
+            if (auto done = observe_while_held(remembered); !done) return fail(done.error());
             if (ending_) break;
             reload_ = false;
             for (const auto& key : config_.sources.overridden)
@@ -275,12 +275,13 @@ class Runner {
         return drop_guard().map([this] { watch_lock_.unlock(); });
     }
 
-    // PROTOCOL.md, "Major upgrades". The worker runs the server, so there is no lease and no guard. Health checks,
+    // PROTOCOL.md, "The hold". The worker runs the server, so there is no lease and no guard. Health checks,
     // poolers and the virtual IP address follow the only primary.
-    Result<void> observe_during_upgrade(State& remembered) {
+    Result<void> observe_while_held(State& remembered) {
         if (!workers_.is_agent_held()) return {};
-        log_.say(node::Level::warning, "upgrade",
-                 "the agent only observes until the operation releases it: no failover");
+        const auto* event =
+            exists(server::restore_record_path(config_.state_dir)).value_or(false) ? "restore" : "upgrade";
+        log_.say(node::Level::warning, event, "the agent only observes until the operation releases it: no failover");
         if (auto held = begin_hold(); !held) return held;
 
         auto options = options_;
@@ -302,7 +303,7 @@ class Runner {
         data_directory_locks_.clear();
         remembered = node::load_state(config_.state_dir, boot_).state;
         inherited_ = {};
-        log_.say(node::Level::info, "upgrade", "the agent acts again", {{"data_dir", config_.server.data_dir}});
+        log_.say(node::Level::info, event, "the agent acts again", {{"data_dir", config_.server.data_dir}});
         return claim_data_directory(config_.server.data_dir);
     }
 

@@ -10,6 +10,7 @@
 #include "failover/proxy_vote.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
+#include "model/unfinished_operation.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -96,18 +97,6 @@ std::optional<Alert> out_of_sync_alert(const View& view, const Policy& policy) {
     return std::nullopt;
 }
 
-Alert planned_operation_alert(const PlannedSummary& planned) {
-    Facts facts{{"title", planned.title}, {"by", planned.by}};
-    if (planned.not_before && planned.step.empty()) {
-        facts.push_back({"state", std::string{"scheduled"}});
-        facts.push_back({"not_before", format_time(*planned.not_before)});
-    } else {
-        facts.push_back({"state", std::string{"in progress"}});
-        facts.push_back({"step", planned.step});
-    }
-    return {AlertCode::operation_planned, Severity::notice, std::nullopt, std::move(facts)};
-}
-
 }  // namespace
 
 Alerts assess_readiness(const View& view, const Policy& policy) {
@@ -125,10 +114,10 @@ Alerts assess_readiness(const View& view, const Policy& policy) {
             alerts.push_back({AlertCode::maintenance, Severity::notice, node->node, {{"why", member->maintenance}}});
     }
 
+    if (auto alert = unfinished_operation(view, policy.instance)) alerts.push_back(std::move(*alert));
     const auto serving = primaries(view, cluster_system(view));
     if (serving.size() != 1) return alerts;
     if (auto alert = failover_alert(*serving.front(), view, policy)) alerts.push_back(std::move(*alert));
-    if (const auto& planned = serving.front()->planned) alerts.push_back(planned_operation_alert(*planned));
     for (const auto& member : policy.nodes) {
         const auto* node = view.find(member.name);
         if (node == nullptr || member.nofailover) continue;

@@ -12,6 +12,7 @@
 #include "failover/rules.hpp"
 #include "monitor/etcd_probe.hpp"
 #include "server/data_directory/operation_log.hpp"
+#include "server/operation_files.hpp"
 
 namespace pgcm::monitor {
 namespace {
@@ -248,8 +249,10 @@ View Observer::view(std::optional<LocalHost> host) const {
     }
     view.witnesses = prober_.witnesses();
     view.host = std::move(host);
-    if (as_ == As::command && config_.local)
-        if (auto file = server::read_operation(config_.state_dir)) view.operation = std::move(*file);
+    if (as_ != As::command || !config_.local) return view;
+
+    view.planned = server::read_recorded_operation(config_.state_dir).summary;
+    if (auto file = server::read_operation(config_.state_dir)) view.operation = std::move(*file);
     if (view.operation) view.operation->copied = server::read_progress(config_.state_dir, *view.operation);
     return view;
 }

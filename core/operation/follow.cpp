@@ -5,7 +5,9 @@
 #include <boost/asio/signal_set.hpp>
 #include <csignal>
 
+#include "model/unfinished_operation.hpp"
 #include "output/units.hpp"
+#include "output/words.hpp"
 
 namespace pgcm::operation {
 namespace {
@@ -33,7 +35,15 @@ class StepReporter {
         return changed;
     }
 
+    // Without a primary no step is reported, and the coordinator's host may be dead.
+    void report_obstacle(const Cluster& cluster, nanoseconds unchanged_for) {
+        const auto alert = unfinished_operation(cluster.view(), cluster.config().policy.instance);
+        if (!alert || !progress_ || unchanged_for < 30s || std::exchange(has_reported_obstacle_, true)) return;
+        progress_(server::step_of("wait", "wait for a primary: " + output::words(*alert), StepState::running, ""));
+    }
+
   private:
+    bool has_reported_obstacle_ = false;
     server::StepProgress progress_;
     std::vector<Step> reported_;
 };
@@ -73,6 +83,7 @@ Result<PlannedOperation> follow_operation(BlockingCluster& cluster, const std::s
         if (clock.now() >= found_at + missing_operation_timeout)
             return fail("the operation is no longer stored: a failover lost it, or another one followed",
                         "pgcm operation; pgcm history");
+        if (!stored) reporter.report_obstacle(cluster, clock.now() - changed_at);
         if (!is_ours) continue;
 
         const auto& operation = **stored;

@@ -5,6 +5,7 @@
 #include "failover/alerts.hpp"
 #include "model/login.hpp"
 #include "model/request_expiry.hpp"
+#include "model/unfinished_operation.hpp"
 #include "operation/record.hpp"
 #include "output/words.hpp"
 
@@ -27,7 +28,11 @@ tl::unexpected<Error> many_primaries() {
 
 tl::unexpected<Error> no_primary(const View& view, std::string hint) {
     if (auto error = failed_login(view)) return fail(std::move(*error));
-    if (!failover::majority_responds(view)) {
+    // Neither new addresses nor a recovery help while an operation holds the agents.
+    const auto unfinished = unfinished_operation(view);
+    if (unfinished && (view.planned || std::ranges::count(unfinished->facts, "abandon", &Fact::key) > 0)) {
+        hint = output::words(*unfinished);
+    } else if (!failover::majority_responds(view)) {
         if (const auto* local = view.local_node(); local != nullptr && local->reach == Reach::accepting)
             hint += "; if the hosts have new addresses, run `pgcm alter --addresses NODE=HOST...` on each";
         hint += "; if the unreachable hosts are lost for good, run `pgcm recover`";

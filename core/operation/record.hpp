@@ -3,6 +3,7 @@
 // (PROTOCOL.md, "Planned operations").
 #include "model/error.hpp"
 #include "model/operation.hpp"
+#include "model/operation_kind.hpp"
 
 namespace pgcm::operation {
 
@@ -48,16 +49,7 @@ struct PlannedStep {
     void end(const Result<std::string>& outcome, WallTime now);
 };
 
-enum class OperationKind {
-    switchover,
-    rolling_restart,
-    maintenance,
-    upgrade,
-    rollback,
-    finish_upgrade,
-    restore,
-    undo_restore
-};
+using pgcm::OperationKind;
 enum class OperationState { active, done, failed, cancelled };
 
 struct PlannedOperation {
@@ -73,11 +65,8 @@ struct PlannedOperation {
     bool is_active() const { return state == OperationState::active; }
     // A worker with a record on the primary's disk runs it, because the servers are down for part of the time.
     bool has_coordinator() const { return is_of_upgrade() || is_of_restore(); }
-    bool is_of_upgrade() const {
-        return kind == OperationKind::upgrade || kind == OperationKind::rollback ||
-               kind == OperationKind::finish_upgrade;
-    }
-    bool is_of_restore() const { return kind == OperationKind::restore || kind == OperationKind::undo_restore; }
+    bool is_of_upgrade() const { return pgcm::is_of_upgrade(kind); }
+    bool is_of_restore() const { return pgcm::is_of_restore(kind); }
     bool has_begun() const { return !steps.empty() && steps.front().state != StepState::planned; }
     // The step that runs or comes next; null after the last.
     PlannedStep* current_step();

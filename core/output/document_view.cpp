@@ -79,6 +79,10 @@ static void fields(JsonFields& f, PlannedSummary& planned) {
     f.required("by", planned.by);
     f.optional("not_before", planned.not_before);
     f.text("step", planned.step);
+    f.rare("kind", planned.kind);
+    f.rare("coordinator", planned.coordinator);
+    f.rare("obstacle", planned.obstacle);
+    f.rare("can_go_back", planned.can_go_back, true);
 }
 
 static void fields(JsonFields& f, WeakDurability& weak) {
@@ -270,6 +274,7 @@ void fields(JsonFields& f, View& view) {
     f.optional("lease", view.lease);
     f.optional("host", view.host);
     f.optional("operation", view.operation);
+    f.rare("planned", view.planned);
     if (!f.reads()) return;
     std::set<NodeName> seen;
     for (const auto& node : view.nodes) check_name(seen, node.node, "nodes");

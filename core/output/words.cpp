@@ -373,8 +373,10 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "pg_waldump, then delete its directory, which `pgcm history` names there"},
     {AlertCode::maintenance, "{node|a node} is in maintenance[ ({why})]; `pgcm resume NODE` ends that"},
     {AlertCode::operation_planned,
-     "{title|an operation}[, requested by {by},] is {state|planned}[ for {not_before}][, at step {step}]; `pgcm "
-     "operation` shows or cancels it"},
+     "{title|an operation}[, requested by {by},] is {state|planned}[ for {not_before}][, at step {step}]"
+     "[, which fails: {message}][; it goes on while the agent of {coordinator} runs][; `{rollback}` there undoes it]"
+     "[; if it cannot go on, as when that host is lost, run `{abandon}` on each host][; `{cancel}` cancels it]"
+     "[; `{wait}` follows it]; `pgcm operation` shows it"},
     {AlertCode::pooler_failed,
      "the agent of {node|a node} cannot control a pooler[: {message}]; run `pgcm pooler list` there"},
     {AlertCode::election_blocked,

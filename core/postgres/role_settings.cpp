@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "model/json_reader.hpp"
+#include "model/operation_kind.hpp"
 #include "postgres/session.hpp"
 
 namespace pgcm::postgres {
@@ -128,16 +129,32 @@ std::optional<Error> parse_declined(std::string_view text) try {
     return std::nullopt;
 }
 
-std::optional<PlannedSummary> parse_planned(std::string_view text) try {
+std::optional<PlannedSummary> parse_planned(std::string_view text) {
     // The last operation stays in the catalog, and must not cost every probe a parse.
-    if (!text.starts_with(R"({"state":"active")")) return std::nullopt;
+    return text.starts_with(R"({"state":"active")") ? summarize_operation(text) : std::nullopt;
+}
 
+std::optional<PlannedSummary> summarize_operation(std::string_view text) try {
     const auto document = read_json(text);
+    if (document.at("state") != "active") return std::nullopt;
+
     PlannedSummary planned{document.at("id"), document.at("title"), document.at("by"), std::nullopt, {}};
     if (const auto& time = document.at("not_before"); !time.is_null())
         planned.not_before = parse_time(time.get<std::string>());
-    for (const auto& step : document.at("steps"))
-        if (step.at("state") != "planned") planned.step = step.at("name");
+    planned.kind = document.value("kind", "");
+    const bool is_restore = is_of_restore(from_name<OperationKind>(planned.kind).value_or(OperationKind{}));
+    const auto& steps = document.at("steps");
+    planned.can_go_back = !document.value("cancelled", false) && !(is_restore && steps.empty());
+    for (const auto& step : steps) {
+        if (step.at("name") == "start")
+            planned.coordinator = NodeName::make(step.value("node", "")).value_or(NodeName{});
+        if (step.at("state") == "planned") continue;
+
+        planned.step = step.at("name");
+        if (planned.step == (is_restore ? "hold" : "release")) planned.can_go_back = false;
+        const auto detail = step.value("detail", "");
+        planned.obstacle = detail.starts_with(repeated_step_prefix) ? detail.substr(repeated_step_prefix.size()) : "";
+    }
     return planned;
 } catch (const json::exception&) {
     return std::nullopt;

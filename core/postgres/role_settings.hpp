@@ -23,6 +23,8 @@ std::string declined_text(const Error& error);
 std::optional<Error> parse_declined(std::string_view text);
 // Nothing for an operation that has ended.
 std::optional<PlannedSummary> parse_planned(std::string_view text);
+// The same for a document whose keys may be in any order.
+std::optional<PlannedSummary> summarize_operation(std::string_view text);
 
 // For a session of pgcm's role, on the primary. An empty text removes the setting. The statement waits for no standby,
 // which may not be there.

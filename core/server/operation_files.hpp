@@ -1,6 +1,6 @@
 #pragma once
 // The files of an upgrade or a restore in the state directory. Those that both use are named after the upgrade.
-#include <string>
+#include "model/request.hpp"
 
 namespace pgcm::server {
 
@@ -17,5 +17,12 @@ inline std::string upgrade_record_path(const std::string& state_dir) {
 inline std::string restore_record_path(const std::string& state_dir) {
     return state_dir + "/restore.json";
 }
+
+struct RecordedOperation {
+    std::optional<PlannedSummary> summary;  // empty: this host has no work left
+    std::string document;                   // pgcm.planned_operation/1; empty if the record is damaged
+};
+// Blocks.
+RecordedOperation read_recorded_operation(const std::string& state_dir);
 
 }  // namespace pgcm::server

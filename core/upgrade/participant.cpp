@@ -19,7 +19,8 @@ Result<void> UpgradeParticipant::follow_coordinator() {
     if (served != nullptr) return select(*served).and_then([this] { return start(); });
 
     // Without a running server, the keeper could not be asked for its old copy.
-    const bool is_old_copy_wanted = !is_complete() || has_session(local(), std::string{postgres::old_copy_session});
+    const bool is_old_copy_wanted =
+        (!is_complete() && !host_.is_running()) || has_session(local(), std::string{postgres::old_copy_session});
     if (config().local == record_.keeper && is_old_copy_wanted)
         return select(record_.old_copy).and_then([this] { return host_.start(false); });
     return is_complete() ? start() : Result<void>{};

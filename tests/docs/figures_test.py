@@ -45,7 +45,7 @@ FIGURES = {
     "pgcm-rebuild.1": [("model/request_expiry.hpp", "request_lifetime", "within {} minutes")],
     "pgcm-switchover.1": [
         ("failover/manual_checks.cpp", "largest_lag", "is more than {} MB behind"),
-        ("commands/planned/worker.cpp", "longest_delay", "within {} minutes"),
+        ("operation/planned_coordinator.cpp", "longest_delay", "within {} minutes"),
     ],
     "pgcm-upgrade.1": [
         ("upgrade/coordinator.cpp", "standbys_timeout", "After {} minutes"),

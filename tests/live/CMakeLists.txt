@@ -69,6 +69,8 @@ pgcm_planned_test(manual_planned hosts manual_planned)
 set(group upgrade)
 pgcm_planned_test(major_upgrade root major_upgrade Upgrade)
 pgcm_planned_test(major_upgrade_interrupted root major_upgrade Interrupted)
+pgcm_planned_test(abandoned_rollback root major_upgrade AbandonedRollback)
+pgcm_planned_test(released_upgrade hosts released_operations Upgrade)
 pgcm_planned_test(removal_upgrade root removal Upgrade)
 pgcm_planned_test(major_upgrade_hosts hosts planned_hosts Upgrade)
 pgcm_planned_test(upgrade_power hosts upgrade_power PowerLoss.test_upgrade)
@@ -101,6 +103,8 @@ pgcm_planned_test(pgbackrest_unstable "root;micromamba" restore_result DebianUns
 
 set(group restore)
 pgcm_planned_test(restore root backup Restore)
+pgcm_planned_test(restore_triggers root restore_result Triggers)
+pgcm_planned_test(released_restore hosts released_operations Restore)
 pgcm_planned_test(restore_hosts hosts restore_hosts Failovers)
 pgcm_planned_test(restore_power hosts restore_hosts PowerLoss)
 pgcm_matrix_test(backup_17.Restore root 17 backup:Restore)
@@ -230,7 +234,7 @@ pgcm_live_label(quiet etcd.SlowLogin)  # each login takes etcd seconds of CPU ti
 pgcm_live_label(quiet unfinished.Unstartable)  # a start counts only if the agent sees the server listen before it exits
 pgcm_live_label(uses:previous_release admin_hosts upgrade)
 pgcm_live_label(uses:last_of_0_1 mixed_releases)
-pgcm_live_label(uses:latest_release latest_release)
+pgcm_live_label(uses:latest_release latest_release released_restore released_upgrade)
 pgcm_live_label(uses:sshd ansible)
 pgcm_live_label(uses:patroni http from_patroni_two from_patroni_three from_patroni_site debian13_from_patroni)
 # Directories have other sizes in memory than on ext4, and a seed compares sizes.

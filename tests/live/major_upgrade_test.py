@@ -258,5 +258,43 @@ class Interrupted(MajorUpgrade):
         self.assertIn("abandoned", self.pgcm("operation").json["error"]["what"])
 
 
+class AbandonedRollback(MajorUpgrade):
+    def abandon(self, node):
+        alerts = self.cluster.pgcm(node, "status").json["alerts"]
+        advised = [alert["facts"].get("abandon") for alert in alerts if alert["code"] == "operation_planned"]
+        self.advice.append(advised)
+        self.pgcm("upgrade", "--rollback", "--abandon", "--yes", node=node)
+
+    def test_the_returning_coordinator_overrules_nobody(self):
+        """It has promoted its old copy, which the others have not seen."""
+        self.advice = []
+        self.pgcm(*self.upgrade_to(17, "--no-link", "--yes"))
+        for name in ("p2", "p3", "p2"):
+            self.settle(17)
+            self.pgcm("switchover", "--to", name, "--yes")
+        coordinator = self.settle(17)
+        others = [node for node in self.cluster if node is not coordinator]
+
+        before = self.record(coordinator)["operation"]["id"]
+        self.begin("upgrade", "--rollback", "--yes", node=coordinator)
+        self.wait_step(coordinator, "start", before)
+        for node in others:
+            self.kill_agent_and_workers(node)
+        self.wait_step(coordinator, "standbys", before)
+        self.cluster.lose_host(coordinator)
+        self.cluster.start_agents(*others)
+        for node in others:
+            self.abandon(node)
+        successor = self.cluster.wait_primary(coordinator)
+        successor.sql("CREATE TABLE acknowledged ()", 30)
+
+        self.cluster.start_agents(coordinator)
+        self.abandon(coordinator)
+        self.assertIsNotNone(self.settle(15).value("SELECT to_regclass('acknowledged')"))
+        self.assertIs(self.cluster.primary(), successor)
+        # The first could still have kept the new version.
+        self.assertEqual(self.advice, [["pgcm upgrade --abandon"], *2 * [["pgcm upgrade --rollback --abandon"]]])
+
+
 if __name__ == "__main__":
     main()

@@ -190,6 +190,10 @@ class PowerLoss(Hosts):
             self.assertEqual(frozen.result(), "running")
         coordinator.machine.power_off()
         for node in others:
+            self.assertRegex(self.pgcm(node, "status", "--table").out, "restore to .*`pgcm restore --abandon`")
+            shown = json.loads(self.pgcm(node, "operation", "--json").expect(5).out)
+            self.assertEqual((shown["kind"], shown["coordinator"], shown["commands"]["abandon"]),
+                             ("restore", coordinator.name, "pgcm restore --abandon"))
             self.pgcm(node, "restore", "--abandon", "--yes").expect(0)
         self.cluster.wait_primary(coordinator)
         self.write("without it")
@@ -197,6 +201,7 @@ class PowerLoss(Hosts):
         coordinator.machine.boot()
         until("it refuses to go on", lambda: "has left the restore" in json.dumps(operation_of(coordinator)))
         self.assertIsNone(coordinator.postmaster())
+        self.assertRegex(self.pgcm(coordinator, "operation", "--table").expect(0).out, "has left .*restore --abandon")
         self.pgcm(coordinator, "restore", "--abandon", "--yes").expect(0)
         self.settle()
         self.assert_notes([*everything, "without it"])

@@ -136,6 +136,28 @@ class Limits(OneNode):
         assert_can_commit(spare, self.init_from_backup(spare, "--to", target))
 
 
+class Triggers(OneNode):
+    def test_a_copy_fires_none_of_the_site(self):
+        fired = self.cluster.dir / "fired"
+        self.write("first")
+        self.primary.sql(f"""
+            CREATE FUNCTION audit() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+                IF current_setting('listen_addresses') = '' THEN COPY (SELECT 1) TO '{fired}'; END IF;
+            END $$;
+            CREATE EVENT TRIGGER usual ON ddl_command_start EXECUTE FUNCTION audit();
+            CREATE EVENT TRIGGER always ON ddl_command_start WHEN TAG IN ('CREATE EXTENSION') EXECUTE FUNCTION audit();
+            ALTER EVENT TRIGGER always ENABLE ALWAYS""")
+        self.set_up_backups()
+        target = self.write("second")
+        self.archive_notes("discarded")
+
+        self.pgcm(self.primary, "backup", "drill").expect(0)
+        self.restore("--to", target)
+        self.assertFalse(fired.exists())
+        self.assertEqual(self.primary.sql("SELECT evtenabled FROM pg_event_trigger ORDER BY 1"), [("A",), ("O",)])
+        self.assertEqual(self.primary.value("SHOW session_replication_role"), "origin")
+
+
 class Failovers(BackedUp):
     def test_pg_rewind_reads_the_archive(self):
         self.set_up_backups()

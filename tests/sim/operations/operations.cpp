@@ -3,8 +3,10 @@
 #include "backup/restore_steps.hpp"
 #include "failover/membership/recovery.hpp"
 #include "host.hpp"
+#include "model/unfinished_operation.hpp"
 #include "observe.hpp"
 #include "operation/follow.hpp"
+#include "postgres/role_settings.hpp"
 #include "upgrade/steps.hpp"
 
 namespace pgcm::sim {
@@ -62,7 +64,9 @@ void Operations::require(bool holds, const std::string& violation) const {
 void Operations::begin() {
     using Kind = operation::PlannedStepKind;
     const auto primary = node_name(0);
-    result = {.kind = kind, .title = std::string{name_of(kind)}, .id = std::string{name_of(kind)}};
+    result = {.kind = kind,
+              .title = kind == OperationKind::upgrade ? "upgrade to 17" : "back to 15",
+              .id = std::string{name_of(kind)}};
     auto& order = host(0).restore = {};
     order.coordinator = primary;
     order.term = (kind == OperationKind::restore ? 1 : 2) * failover::recovery_term_step;
@@ -122,26 +126,30 @@ bool Operations::run_until(Time limit, const std::function<bool()>& condition) {
     return true;
 }
 
-// The new version only if all have it, as docs/upgrade.md says.
-LocalRequest Operations::way_to_abandon() {
-    for (int node = 1; node < world.nodes() && is_upgrade(); ++node)
-        if (!world.server(node).upgraded || !host(node).upgrade.is_cloned) return LocalRequest::abandon_to_old;
-    return LocalRequest::abandon;
+// As `pgcm status` advises on that host.
+LocalRequest Operations::way_to_abandon(int node) {
+    auto view = probe(node);
+    view.planned = postgres::parse_planned(operation_text(host(node).restore.operation));
+    view.planned.value().coordinator = node_name(0);
+    const auto facts = unfinished_operation(view).value().facts;
+    const auto advice = std::ranges::find(facts, "abandon", &Fact::key);
+    require(advice != facts.end(), "status names no way out");
+
+    const auto command = std::get<std::string>(advice->value);
+    world.note("on " + name_of_host(node) + ": " + command);
+    const bool rolls_back = command.find("--rollback") != std::string::npos;
+    is_abandoned_ = true;
+    is_way_back_requested_ |= rolls_back;
+    return rolls_back ? LocalRequest::abandon_to_old : LocalRequest::abandon;
 }
 
 void Operations::outlast(int dead) {
     const auto is_over = [this] { return !has_workers() && commits(); };
     mishaps_.clear();
     run_until(1s, [] { return false; });
-    std::optional<LocalRequest> request;
-    if (dead == 0 && !is_planned() && !run_until(3s, is_over)) {
-        request = way_to_abandon();
-        world.note("the operator asks for " + std::string{name_of(*request)});
-        is_abandoned_ = true;
-        is_way_back_requested_ |= request == LocalRequest::abandon_to_old;
-        for (auto& one : hosts_)
-            if (one.needs_worker && &one != &host(0)) one.request = request;
-    }
+    if (dead == 0 && !run_until(3s, is_over))
+        for (int node = 1; node < world.nodes(); ++node)
+            if (host(node).needs_worker) host(node).request = way_to_abandon(node);
     require(run_until(40s, is_over) || needs_host(dead), "the others do not go on without the dead host");
     if (commits()) check_rows();
 
@@ -150,9 +158,8 @@ void Operations::outlast(int dead) {
     world.host(dead).on = true;
     agent(dead).host_booted();
     agent(dead).start();
-    if (dead != 0 || is_planned() || run_until(4s, [this] { return !has_workers(); })) return;
-    host(0).request = request.value_or(way_to_abandon());
-    is_abandoned_ = true;
+    if (dead == 0 && !run_until(4s, [this] { return !host(0).needs_worker || !result.is_active(); }))
+        host(0).request = way_to_abandon(0);
 }
 
 void Operations::supervise() {

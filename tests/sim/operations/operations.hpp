@@ -103,7 +103,7 @@ class Operations {
     void request_way_back();
     bool run_until(Time limit, const std::function<bool()>& condition);
     void outlast(int dead);
-    LocalRequest way_to_abandon();
+    LocalRequest way_to_abandon(int node);
 
     // checks.cpp
     void check_holds();

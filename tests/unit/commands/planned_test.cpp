@@ -122,7 +122,7 @@ TEST_F(Record, with_an_unreadable_time_is_none) {
 
 TEST_F(Record, is_shown_by_probes_while_it_is_active) {
     operation.not_before = noon;
-    EXPECT_EQ(summary(), (PlannedSummary{"id", "rolling restart", "alice", noon, ""}));
+    EXPECT_EQ(summary(), (PlannedSummary{"id", "rolling restart", "alice", noon, "", "rolling_restart"}));
     first().begin(noon);
     EXPECT_EQ(summary().value().step, "restart");
     first().end("", noon);
