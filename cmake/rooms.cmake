@@ -72,7 +72,8 @@ function(pgcm_check_includes name)
     file(GLOB_RECURSE files CONFIGURE_DEPENDS ${folder}/*.cpp ${folder}/*.hpp)
     add_custom_command(OUTPUT ${stamp} DEPENDS ${files} VERBATIM COMMAND ${CMAKE_COMMAND} -DFOLDER=${folder}
         -DALLOWED=${allowed} -DSTAMP=${stamp} -P ${PROJECT_SOURCE_DIR}/cmake/check_includes.cmake)
-    target_sources(pgcm_${name} PRIVATE ${stamp})
+    add_custom_target(pgcm_${name}_includes DEPENDS ${stamp})
+    add_dependencies(pgcm_${name} pgcm_${name}_includes)
 endfunction()
 
 function(pgcm_room name)
