@@ -108,7 +108,8 @@ class RestoreCommand : operation::Command {
         return Command::find_nodes().and_then([this] { return agents_.open(nodes_); });
     }
 
-    // Rule 1. A node that is not restored must find no majority, now or later. Rule 7 needs strict mode.
+    // A node that is not restored must find no majority, now or later. The restored primary runs without a lease at
+    // first, so it must also acknowledge nothing while it is cut off.
     Result<void> find_participants() {
         if (auto found = find_nodes(); !found || absent_.empty()) return found;
 
