@@ -99,6 +99,12 @@ add_subdirectory(stories)
 if(CMAKE_CROSSCOMPILING)
     return() # what is left needs this host's own pgcm
 endif()
+# The same for upgrades, restores and planned work.
+file(GLOB sources CONFIGURE_DEPENDS stories/operations/*.cpp)
+pgcm_gtest_program(operation_stories ${sources})
+target_link_libraries(operation_stories PRIVATE pgcm_backup pgcm_upgrade)
+pgcm_test(operation_stories GROUP default QUICK TIMEOUT 300 COMMAND operation_stories)
+
 foreach(part sim mutants style golden docs inputs journal packaging windows live bench fuzz analysis tiers)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})

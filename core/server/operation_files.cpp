@@ -16,8 +16,8 @@ RecordedOperation read_recorded_operation(const std::string& state_dir) {
 
     try {
         const auto record = read_json(*text);
-        const auto document =
-            is_restore ? record.at("operation").get<std::string>() : json_text(record.at("operation"));
+        const auto& operation = record.at("operation");
+        const auto document = json_text(is_restore ? read_json(operation.get<std::string>()) : operation);
         auto summary = record.value("ended", false) ? std::nullopt : postgres::summarize_operation(document);
         if (summary) summary->coordinator = NodeName::make(record.at("coordinator").get<std::string>()).value();
         return {summary, document};

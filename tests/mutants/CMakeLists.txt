@@ -6,21 +6,29 @@ if(CMAKE_BUILD_TYPE STREQUAL "Debug")
 endif()
 
 set(core ${PROJECT_SOURCE_DIR}/core)
+
+# Sets `copies`.
+function(pgcm_mutable_copies)
+    set(copies)
+    foreach(rule ${ARGN})
+        file(RELATIVE_PATH name ${core} ${rule})
+        string(REPLACE / _ copy ${name})
+        set(copy ${CMAKE_CURRENT_BINARY_DIR}/${copy})
+        add_custom_command(OUTPUT ${copy}
+            COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutable_source.py ${rule} ${copy} ${name}
+            DEPENDS ${rule} ${CMAKE_CURRENT_SOURCE_DIR}/mutable_source.py)
+        list(APPEND copies ${copy})
+    endforeach()
+    set_source_files_properties(${copies} PROPERTIES COMPILE_OPTIONS -w COMPILE_DEFINITIONS _GLIBCXX_ASSERTIONS)
+    set(copies ${copies} PARENT_SCOPE)
+endfunction()
+
 file(GLOB_RECURSE rules CONFIGURE_DEPENDS ${core}/failover/*.cpp)
 foreach(part access page patroni published router)
     list(APPEND rules ${core}/http/${part}.cpp)
 endforeach()
 list(APPEND rules ${core}/model/view.cpp)
-foreach(rule ${rules})
-    file(RELATIVE_PATH name ${core} ${rule})
-    string(REPLACE / _ copy ${name})
-    set(copy ${CMAKE_CURRENT_BINARY_DIR}/${copy})
-    add_custom_command(OUTPUT ${copy}
-        COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutable_source.py ${rule} ${copy} ${name}
-        DEPENDS ${rule} ${CMAKE_CURRENT_SOURCE_DIR}/mutable_source.py)
-    list(APPEND copies ${copy})
-endforeach()
-set_source_files_properties(${copies} PROPERTIES COMPILE_OPTIONS -w COMPILE_DEFINITIONS _GLIBCXX_ASSERTIONS)
+pgcm_mutable_copies(${rules})
 
 file(GLOB http_tests CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/unit/http/*.cpp)
 list(FILTER http_tests EXCLUDE REGEX "(server|listener)_test\\.cpp$")  # a server that is wrong makes its clients wait
@@ -47,3 +55,18 @@ target_link_libraries(mutants PRIVATE sim_worlds pgcm_failover pgcm_output pgcm_
 target_compile_definitions(mutants PRIVATE PGCM_VERSION="${PROJECT_VERSION}")
 pgcm_test(mutants GROUP mutants TIMEOUT 1800 COMMAND mutants PROPERTIES PROCESSORS 2)
 pgcm_test(mutants_safety GROUP mutants TIMEOUT 1800 COMMAND mutants --safety PROPERTIES PROCESSORS 2)
+
+# The engine of the operations, against its decision tests and its simulator. The linker takes the mutable copies,
+# which come first.
+file(GLOB rules ${core}/operation/*coordinator.cpp ${core}/operation/hold.cpp ${core}/*/coordinator.cpp
+    ${core}/*/participant.cpp ${core}/backup/restore_steps.cpp)
+list(REMOVE_DUPLICATES rules)
+pgcm_mutable_copies(${rules})
+add_executable(mutants_operations EXCLUDE_FROM_ALL mutants_test.cpp ${copies} $<TARGET_OBJECTS:operation_stories>)
+target_compile_options(mutants_operations PRIVATE -O1)
+target_include_directories(mutants_operations PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(mutants_operations PRIVATE sim_operation_tests sim_worlds pgcm_source_folder)
+target_link_options(mutants_operations PRIVATE -Wl,--allow-multiple-definition)
+add_dependencies(tests_mutants mutants_operations)
+pgcm_test(mutants_operations GROUP mutants TIMEOUT 1800 COMMAND mutants_operations --gtest_filter=-*Sweep*
+    PROPERTIES PROCESSORS 2)

@@ -124,6 +124,8 @@ class Source:
             if min(self.depth[begin:end]) < self.depth[begin]:
                 continue  # it begins within the brackets of an if
             before = self.code[:begin].rstrip()
+            if before.endswith("(void)"):
+                continue
             if not re.search(r"([;{})]|\belse|\bcase [^;{}]*:|\bdefault:)$", before[-200:]):
                 continue
             if re.match(r"(return|throw|static_assert|if|for|while|co_return)\b", self.code[begin:end]):

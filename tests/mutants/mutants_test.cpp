@@ -286,7 +286,8 @@ int run(std::vector<std::string> words) {
             if (fates[mutant] != Fate::noticed) unproven.insert(lines[static_cast<std::size_t>(mutant)]);
     }
     std::printf("%zu mutants tried, %zu noticed by no test\n", mutants.size(), unproven.size());
-    if (!rewrites || !words.empty()) return well || !words.empty() ? 0 : 1;
+    const bool has_listed_files = !std::ranges::all_of(lines, is_protocol_rule);
+    if (!rewrites || !has_listed_files || !words.empty()) return well || !words.empty() ? 0 : 1;
     std::ofstream out(list_file);
     for (const auto& line : unproven) out << line << "\n";
     return 0;

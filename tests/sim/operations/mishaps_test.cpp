@@ -25,8 +25,7 @@ std::vector<Point> play(const Variant& variant, const Mishaps& mishaps, std::uin
         name += (name.empty() ? "" : ", ") + point + ": " + std::string{name_of(mishap)};
     const auto* variable = std::getenv("PGCM_TELL");
     const std::string told = variable == nullptr ? "" : variable;
-    if (told.size() > 1 && !name.empty() && told.find(name) == std::string::npos && mishaps.size() == 1 && seed == 1)
-        return {};
+    if (told.size() > 1 && !name.empty() && told != name && mishaps.size() == 1 && seed == 1) return {};
 
     Operations operations{variant.first, variant.second, seed};
     operations.world.telling = !name.empty() && told == name;
@@ -46,6 +45,7 @@ struct OperationWorlds : testing::TestWithParam<Variant> {
     static void play_every(std::size_t nth) {
         const auto points = play(GetParam(), {});
         ASSERT_GE(points.size(), 10U);
+        RecordProperty("points", static_cast<int>(points.size()));
         std::size_t count = 0;
         for (const auto& point : points)
             for (const auto& [mishap, name] : enum_names<Mishap>)
@@ -65,6 +65,19 @@ struct OperationWorlds : testing::TestWithParam<Variant> {
         }
     }
 };
+
+TEST(KnownOperationWorlds, Hold) {
+    using enum OperationKind;
+    const std::vector<std::tuple<Variant, Point, Mishap>> known{
+        {{rollback, Layout::linked}, "a standbys save", Mishap::dead_host},  // its unseen term overruled the successor
+        {{rollback, Layout::three}, "a start start", Mishap::dead_host},     // it returned with the other version
+        {{upgrade, Layout::linked}, "a standbys save", Mishap::dead_host},   // the keeper gave up a running copy
+        {{restore, Layout::loose}, "b release_new save", Mishap::blackout},
+        {{restore, Layout::witnessed}, "a release_new save", Mishap::dead_host},
+        {{restore, Layout::absent}, "a serve publish", Mishap::dead_peer}};
+    for (const auto& [variant, point, mishap] : known)
+        EXPECT_EQ(std::ranges::count(play(variant, {{point, mishap}}), point), 1) << point << " is not reached";
+}
 
 TEST_P(OperationWorlds, Sample) {
     play_every(10);

@@ -266,5 +266,14 @@ TEST_F(DroppedHost, AnotherClusterDoesNotFence) {
     EXPECT_FALSE(is_fenced());
 }
 
+TEST(CanCommit, NeedsAPrimary) {
+    Observation server;
+    server.reach = Reach::accepting;
+    server.role = Role::standby;
+    EXPECT_FALSE(can_commit(server));
+    server.role = Role::primary;
+    EXPECT_TRUE(can_commit(server));
+}
+
 }  // namespace
 }  // namespace pgcm::failover

@@ -16,21 +16,21 @@ struct TreeWalks : testing::Test {
     }};
 
     TreeWalks() {
-        for (const auto* name : {"/a", "/b"}) make_directory(root + name).value();
-        write_file(root + "/a/file", "").value();
+        for (const auto* name : {"/a", "/b"}) EXPECT_TRUE(make_directory(root + name));
+        EXPECT_TRUE(write_file(root + "/a/file", ""));
     }
 };
 
 TEST_F(TreeWalks, follow_no_link_unless_asked) {
-    make_symlink(root + "/a", root + "/b/link").value();
+    EXPECT_TRUE(make_symlink(root + "/a", root + "/b/link"));
     ASSERT_TRUE(walk_tree(root, walk));
     EXPECT_EQ(visited, " /a /a/file /b /b/link ");
 }
 
 TEST_F(TreeWalks, end_where_two_directories_link_to_each_other) {
-    make_symlink(root + "/b", root + "/a/link").value();
-    make_symlink(root + "/a", root + "/b/link").value();
-    make_symlink(root + "/nothing", root + "/dangling").value();
+    EXPECT_TRUE(make_symlink(root + "/b", root + "/a/link"));
+    EXPECT_TRUE(make_symlink(root + "/a", root + "/b/link"));
+    EXPECT_TRUE(make_symlink(root + "/nothing", root + "/dangling"));
     walk.follows = is_link;
     ASSERT_TRUE(walk_tree(root, walk));
     EXPECT_EQ(visited, " /a /a/file /a/link /b /b/link /b/link/file ");
