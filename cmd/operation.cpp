@@ -55,8 +55,11 @@ Result<int> show_operation(bool waits, const Options& options) {
     const auto config = configuration_to_change(options, false);
     if (!config) return fail(config.error());
     operation::BlockingCluster cluster{*config};
-    cluster.wait_until(waits ? config->command_timeout : 0ms,
-                       [&](const View&) { return cluster.primary().has_value(); });
+    if (const auto held = unfinished_operation(cluster.probe(), config->policy.instance);
+        waits && held && !cluster.primary() && !options.quiet)
+        progress(options)(
+            server::step_of("wait", "wait for a primary: " + output::words(*held), StepState::running, ""));
+    if (waits) cluster.wait_until(config->command_timeout, [&](const View&) { return cluster.primary().has_value(); });
     const auto stored =
         cluster.primary().and_then([&](const NodeName& primary) { return cluster.read_operation(primary); });
     const auto unfinished = unfinished_operation(cluster.view(), config->policy.instance);

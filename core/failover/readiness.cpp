@@ -25,7 +25,8 @@ void add_agent_alerts(const Observation& node, const View& view, const Policy& p
     if (node.hides_agent_status) alerts.push_back({AlertCode::agent_status_hidden, Severity::warning, node.node, {}});
     if (!node.sessions || !expects_agents(view, policy)) return;
     if (!has_agent(node, view, policy))
-        return alerts.push_back({AlertCode::agent_missing, Severity::warning, node.node, {}});
+        return alerts.push_back({AlertCode::agent_missing, Severity::warning, node.node,
+                                 view.planned ? Facts{{"may_be_held", true}} : Facts{}});
 
     const auto voters = view.voters();
     const auto missed = std::ranges::find_if(voters, [&](const Observation* voter) {

@@ -22,7 +22,7 @@ std::optional<PlannedSummary> newest_summary(const View& view) {
 }
 
 // All nodes must end with the same version: that of a successor, or else the old one unless all standbys run the new.
-std::string upgrade_abandon_command(const View& view, const PlannedSummary& planned) {
+bool can_keep_new_version(const View& view, const PlannedSummary& planned) {
     const auto runs_new_version = [&](const Observation& node) {
         // The title is "upgrade to 17" or "rollback to 15".
         const bool runs_target = planned.title.ends_with(" " + std::to_string(node.server_version.value_or(0) / 10000));
@@ -34,9 +34,7 @@ std::string upgrade_abandon_command(const View& view, const PlannedSummary& plan
     const auto can_keep_it = [&](const Observation& node) {
         return node.node == planned.coordinator || runs_new_version(node);
     };
-    const bool keeps_new_version =
-        successor != view.nodes.end() ? runs_new_version(*successor) : std::ranges::all_of(view.nodes, can_keep_it);
-    return keeps_new_version ? "pgcm upgrade --abandon" : "pgcm upgrade --rollback --abandon";
+    return successor != view.nodes.end() ? runs_new_version(*successor) : std::ranges::all_of(view.nodes, can_keep_it);
 }
 
 }  // namespace
@@ -62,8 +60,12 @@ std::optional<Alert> unfinished_operation(const View& view, const std::string& i
     if (kind && !is_of_upgrade(*kind) && planned->can_go_back && has_primary)
         offer("cancel", "pgcm operation --cancel");
     if (kind == OperationKind::upgrade && planned->can_go_back) offer("rollback", "pgcm upgrade --rollback");
-    if (kind && planned->coordinator && kind != OperationKind::finish_upgrade)
-        offer("abandon", is_of_upgrade(*kind) ? upgrade_abandon_command(view, *planned) : "pgcm restore --abandon");
+    if (kind && planned->coordinator && is_of_restore(*kind)) offer("abandon", "pgcm restore --abandon");
+    if (planned->coordinator && (kind == OperationKind::upgrade || kind == OperationKind::rollback)) {
+        const bool keeps = can_keep_new_version(view, *planned);
+        offer("abandon", keeps ? "pgcm upgrade --abandon" : "pgcm upgrade --rollback --abandon");
+        if (!keeps) facts.push_back({"loses", std::string{"any writes on the new version"}});
+    }
     return Alert{AlertCode::operation_planned, Severity::notice, std::nullopt, std::move(facts)};
 }
 

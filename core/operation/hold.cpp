@@ -87,7 +87,7 @@ Result<void> HoldCoordinator::check_nobody_left() {
             return fail(
                 ErrorCode::refused,
                 fmt::format("{} has left the {}, so this server stays down", other->node.str(), command_of(operation_)),
-                fmt::format("on this host: pgcm {} --abandon", command_of(operation_)));
+                "abandon it on this host, as `pgcm operation` says");
     }
     return {};
 }

@@ -375,7 +375,8 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::operation_planned,
      "{title|an operation}[, requested by {by},] is {state|planned}[ for {not_before}][, at step {step}]"
      "[, which fails: {message}][; it goes on while the agent of {coordinator} runs][; `{rollback}` there undoes it]"
-     "[; if it cannot go on, as when that host is lost, run `{abandon}` on each host][; `{cancel}` cancels it]"
+     "[; if it cannot go on, as when that host is lost, run `{abandon}` on each host]"
+     "[, first on one with the old data, which loses {loses}][; `{cancel}` cancels it]"
      "[; `{wait}` follows it]; `pgcm operation` shows it"},
     {AlertCode::pooler_failed,
      "the agent of {node|a node} cannot control a pooler[: {message}]; run `pgcm pooler list` there"},
@@ -480,6 +481,7 @@ std::optional<std::string_view> special_advice(const Alert& alert) {
     const auto has = [&](const Fact& fact) { return std::ranges::count(alert.facts, fact) > 0; };
     const auto has_reach = [&](Reach reach) { return has({"reach", std::string(name_of(reach))}); };
     if (has({"hosts_respond", true})) return "; their hosts respond, so see the other alerts for the cause";
+    if (has({"may_be_held", true})) return "; an unfinished operation may hold it: see `pgcm operation`";
     if (alert.code == AlertCode::node_unreachable && has_reach(Reach::refused))
         return "; its host responds, but the server is down: see its log, and run `pgcm history` there";
 
@@ -502,6 +504,7 @@ std::string take_fact(Facts& facts, std::string_view key) {
 Facts facts_to_tell(const Alert& alert) {
     auto facts = alert.facts;
     take_fact(facts, "hosts_respond");
+    take_fact(facts, "may_be_held");
     if (alert.code != AlertCode::failover_impossible) return facts;
 
     const auto rule = from_name<Rule>(take_fact(facts, "rule"));

@@ -149,8 +149,10 @@ class UpgradeCommand : operation::Command {
         if (!record) return fail(record.error());
         if (!to_old_version) return Command::abandon(*record, LocalRequest::abandon, "");
         if (const auto possible = check_keeper_answers(*record); !possible) return fail(possible.error());
+        // A standby cannot know whether another one has confirmed commits of the new version.
+        const bool may_lose_writes = record->has_new_data || record->coordinator != config().local;
         return Command::abandon(*record, LocalRequest::abandon_to_old,
-                                record->has_new_data ? " " + loss_text(record->stopped_at) : "");
+                                may_lose_writes ? " " + loss_text(record->stopped_at) : "");
     }
 
   private:

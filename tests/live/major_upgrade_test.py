@@ -245,7 +245,7 @@ class Interrupted(MajorUpgrade):
             self.cluster.lose_host(self.primary)
             until("the pause ends", lambda: not self.pooler.is_paused(), 20)
             for node in self.standbys:
-                self.pgcm("upgrade", "--rollback", "--abandon", "--yes", node=node)
+                self.assertIn("WILL BE LOST", self.pgcm("upgrade", "--rollback", "--abandon", "--yes", node=node).err)
             new = self.cluster.wait_primary(self.primary)
             self.assert_poolers_follow(new)
         self.assertEqual(bench.lost(new), set())

@@ -67,6 +67,7 @@ TEST_F(Unfinished, AnUpgradeIsAbandonedWithTheSameVersionEverywhere) {
     down("a");
     up("b", Role::standby, 17);
     EXPECT_EQ(fact("abandon"), "pgcm upgrade --rollback --abandon");
+    EXPECT_EQ(fact("loses"), "any writes on the new version");
     up("c", Role::standby, 17);
     EXPECT_EQ(fact("abandon"), "pgcm upgrade --abandon");
     down("b");

@@ -39,6 +39,12 @@ TEST_F(Readiness, AnAsynchronousClusterLacksNoSynchronousStandby) {
     EXPECT_EQ(std::ranges::count(assess(view, policy), AlertCode::sync_degraded, &Alert::code), 0);
 }
 
+TEST_F(Readiness, AMissingAgentMayBeHeld) {
+    for (auto& node : view.nodes) std::erase(*node.sessions, agent_session(c().node));
+    view.planned.emplace();
+    EXPECT_EQ(assess_readiness(view, policy).front().facts, (Facts{{"may_be_held", true}}));
+}
+
 TEST_F(Readiness, NoAgentAtAll) {
     for (auto& node : view.nodes) node.sessions->clear();
     EXPECT_EQ(alerts(), "");
