@@ -23,6 +23,11 @@ constexpr std::string_view capture_passwords_sql = R"(SELECT format(
   ' WHERE a.rolname = c.rolname;', json_agg(r))
   FROM (SELECT rolname, rolpassword, rolvaliduntil, rolcanlogin FROM pg_authid WHERE rolname NOT LIKE 'pg\_%') r)";
 
+// For an undo: the kept copy lacks what these have received since the restore.
+constexpr std::string_view capture_subscriptions_sql = R"(SELECT format(
+  'UPDATE pg_catalog.pg_subscription SET subenabled = false WHERE subname = ANY (%L::name[]);', array_agg(subname))
+  FROM pg_subscription WHERE subenabled)";
+
 constexpr std::string_view capture_table_sql = R"(SELECT format(
   'DELETE FROM pgcm.{0}; INSERT INTO pgcm.{0} SELECT * FROM json_populate_recordset(NULL::pgcm.{0}, %L);',
   coalesce(json_agg(t), '[]')) FROM pgcm.{0} t)";
@@ -53,7 +58,7 @@ std::string create_slots_sql(const config::Config& config) {
 }  // namespace
 
 Result<std::string> capture_catalog(const node::HostServer& present) {
-    std::vector<std::string> queries{std::string{capture_passwords_sql}};
+    std::vector<std::string> queries{std::string{capture_passwords_sql}, std::string{capture_subscriptions_sql}};
     for (const auto* table : carried_tables) queries.push_back(fmt::format(capture_table_sql, table));
 
     std::string statements;

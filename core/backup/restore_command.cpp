@@ -37,7 +37,9 @@ class RestoreCommand : operation::Command {
 
         auto text = fmt::format(
             "All nodes restore {}.\nALL WRITES AFTER {} WILL BE DISCARDED: {}. Passwords and the membership stay as "
-            "they are now; logical replication slots are lost, and unlogged tables become empty.\nWrites go on until "
+            "they are now; logical replication slots are lost, subscriptions are disabled, and unlogged "
+            "tables become empty. Your own files in the data directory, except its configuration, become those of the "
+            "backup.\nWrites go on until "
             "the copies are ready. The present data is kept, and no backup expires, until `pgcm restore --finish`.",
             describe(*plan), describe(plan->target), discarded(*plan));
         if (!plan->shortfall.empty()) text += "\nPARTIAL: " + plan->shortfall + ".";
@@ -59,7 +61,8 @@ class RestoreCommand : operation::Command {
                         "pgcm switchover --to " + shell_quoted(holders.front()));
         const auto text = fmt::format(
             "The cluster returns to the copy {}, as it was when that restore began to stop the servers. Passwords and "
-            "the membership stay as they are now. Unlogged tables become empty unless {} was the primary then.\n"
+            "the membership stay as they are now. Unlogged tables become empty unless {} was the primary then. "
+            "Subscriptions that run now are disabled.\n"
             "ALL WRITES SINCE THEN WILL BE DISCARDED. The present data is kept until `pgcm restore --finish`.",
             name, primary().str());
         return carry_out(operation::new_operation(OperationKind::undo_restore, "undo of the restore"), std::nullopt,

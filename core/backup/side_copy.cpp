@@ -44,6 +44,16 @@ std::vector<std::string> target_options(const std::optional<RestorePlan>& plan) 
     return options;
 }
 
+// A publisher sends nothing again that it has sent since the target. An enabled subscription would skip those rows, and
+// take the next ones away from the cluster that was restored from. Returns a remark for the report.
+Result<std::string> disable_subscriptions(const node::HostServer& server) {
+    return node::query_as_superuser(
+               server,
+               "WITH changed AS (UPDATE pg_subscription SET subenabled = false WHERE subenabled RETURNING subname)"
+               " SELECT '; disabled the subscriptions ' || string_agg(quote_ident(subname), ', ') FROM changed")
+        .map([](const postgres::Table& table) { return output::printable(table.single().value_or("")); });
+}
+
 // pg_rewind would otherwise take the wrong fork for a node that was down (FACTS.md 64). No archiver has seen the file.
 Result<void> correct_newest_history(const std::string& data_dir) {
     const auto names = names_in(data_dir + "/pg_wal");
@@ -188,8 +198,11 @@ Result<void> SideCopy::recover(const Repository& repository, const RestorePlan& 
 Result<void> SideCopy::promote(Repository& repository, const std::optional<RestorePlan>& plan, const Work& work,
                                const Watch& watch) const {
     const auto check_and_work = [&](const node::HostServer& server) {
-        const auto reached = plan ? check_recovery(repository, *plan, server) : Result<std::string>{};
-        return reached.and_then([&](const std::string& text) { return work(server, text); });
+        if (!plan) return work(server, "");
+        return check_recovery(repository, *plan, server).and_then([&](const std::string& reached) {
+            return disable_subscriptions(server).and_then(
+                [&](const std::string& remark) { return work(server, reached + remark); });
+        });
     };
     return replay(repository, plan, check_and_work, watch).and_then([this] { return correct_newest_history(path_); });
 }

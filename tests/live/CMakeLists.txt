@@ -103,7 +103,7 @@ pgcm_planned_test(pgbackrest_unstable "root;micromamba" restore_result DebianUns
 
 set(group restore)
 pgcm_planned_test(restore root backup Restore)
-pgcm_planned_test(restore_triggers root restore_result Triggers)
+pgcm_planned_test(restore_effects root restore_result Triggers Subscriptions)
 pgcm_planned_test(released_restore hosts released_operations Restore)
 pgcm_planned_test(restore_hosts hosts restore_hosts Failovers)
 pgcm_planned_test(restore_power hosts restore_hosts PowerLoss)

@@ -158,6 +158,29 @@ class Triggers(OneNode):
         self.assertEqual(self.primary.value("SHOW session_replication_role"), "origin")
 
 
+class Subscriptions(OneNode):
+    def test_none_runs_on_with_a_gap(self):
+        def is_enabled():
+            return self.primary.value("SELECT subenabled FROM pg_subscription")
+
+        self.write("first")
+        self.primary.sql(f"CREATE SUBSCRIPTION feed CONNECTION 'host={self.cluster.dir}' PUBLICATION rows "
+                         "WITH (connect = false); ALTER SUBSCRIPTION feed ENABLE")
+        self.set_up_backups()
+        target = self.write("second")
+        self.archive_notes("discarded")
+        self.assertIn("disabled the subscriptions feed", self.restore("--to", target).out)
+        self.assertFalse(is_enabled())
+        self.restore("--undo")
+        self.assertTrue(is_enabled(), "it has received nothing in between")
+
+        self.restore("--finish")
+        self.restore("--to", target)
+        self.primary.sql("ALTER SUBSCRIPTION feed ENABLE")
+        self.restore("--undo")
+        self.assertFalse(is_enabled())
+
+
 class Failovers(BackedUp):
     def test_pg_rewind_reads_the_archive(self):
         self.set_up_backups()
