@@ -11,6 +11,7 @@
 #include "os/files.hpp"
 #include "os/process.hpp"
 #include "os/tree.hpp"
+#include "output/units.hpp"
 #include "server/data_directory/used_places.hpp"
 #include "server/programs.hpp"
 #include "upgrade/access.hpp"
@@ -48,7 +49,9 @@ bool is_generated(const std::string& name) {
 // Whether an entry of a data directory may be the site's configuration, rather than data.
 bool may_be_site_file(const TreeEntry& entry) {
     if (entry.below.empty()) return true;
-    if (is_generated(base_name(entry.path))) return false;
+    const auto name = base_name(entry.path);
+    // A link to the logs is kept as one; only links that are not followed have this kind.
+    if (is_generated(name)) return (name == "log" || name == "pg_log") && entry.facts.kind == FileKind::other;
     if (entry.facts.kind == FileKind::directory)
         return !is_mount_point(entry.path) && !exists(entry.path + "/PG_VERSION").value_or(false);
     return entry.facts.size <= largest_configuration || server::is_configuration(entry.path);
@@ -66,11 +69,8 @@ class CarryOver {
         const auto is_wanted = [&](const TreeEntry& entry) {
             return !refusal(entry.path, to_read) && (!is_data || may_be_site_file(entry));
         };
-        // The new version may need other paths and parameters in its configuration files than the old one.
         const auto is_copied_through = [this](const std::string& link) {
-            const bool is_edited =
-                link.ends_with(".conf") || link.ends_with("/conf.d") || link == from_.paths.config_file;
-            return is_edited || !leads_outside(link);
+            return may_be_edited(link) || !leads_outside(link);
         };
         const auto copy = [&](const TreeEntry& entry) {
             const bool stays_link = is_link(entry.path) && !is_copied_through(entry.path);
@@ -90,6 +90,15 @@ class CarryOver {
         auto access = facts.ownership;
         if (changes_owner && !is_public) access.mode = 0600;
         return copy_file(source, target, access.mode).and_then([&] { return set_access(target, access); });
+    }
+
+    // The new version may need other paths and parameters in its configuration files than the old one.
+    bool may_be_edited(const std::string& path) const {
+        if (path.ends_with("/pg_hba.conf") || path.ends_with("/pg_ident.conf")) {
+            const auto text = read_file(path).value_or("").value_or("");
+            return with_new_paths(text, from_, to_) != text;
+        }
+        return path.ends_with(".conf") || path.ends_with("/conf.d") || path == from_.paths.config_file;
     }
 
     bool leads_outside(const std::string& path) const {
@@ -241,6 +250,35 @@ Result<std::vector<std::string>> carry_over_configuration(const Copy& from, cons
         if (std::ranges::count(*dropped, name) > 0)
             return fail(ErrorCode::refused, fmt::format("--set: PostgreSQL {} has no parameter {}", to.version, name));
     return carry_over.keep_build_defaults().map([&] { return *dropped; });
+}
+
+std::vector<std::string> carry_over_warnings(const Copy& from, const Copy& to) {
+    Paths missing, unlinked;
+    const auto compare = [&](const std::string& source, const std::string& target) {
+        const auto is_in_both = [&](const TreeEntry& entry) {
+            if (!entry.below.empty() && is_generated(base_name(entry.path))) return false;
+            const bool is_carried = facts_of(target + entry.below, Links::themselves).has_value();
+            if (!is_carried) missing.push_back(entry.path);
+            if (is_carried && is_link(entry.path) && !is_link(target + entry.below)) unlinked.push_back(entry.path);
+            return is_carried;
+        };
+        (void)walk_tree(resolved_path(source),
+                        {.includes = is_in_both, .visit = [](const TreeEntry&) { return Result<void>{}; }});
+    };
+    compare(from.paths.data_dir, to.paths.data_dir);
+    if (has_own_config_dir(from)) compare(config_dir_of(from), config_dir_of(to));
+
+    std::vector<std::string> warnings;
+    const auto warn = [&](const Paths& paths, std::string_view text) {
+        constexpr std::ptrdiff_t most_named = 10;
+        const auto end = paths.begin() + std::min(std::ssize(paths), most_named);
+        if (!paths.empty())
+            warnings.push_back(output::printable(fmt::format("{}: {}{}", text, fmt::join(paths.begin(), end, ", "),
+                                                             end == paths.end() ? "" : " and more")));
+    };
+    warn(missing, "not copied, so move them before --finish deletes the old copy");
+    warn(unlinked, "these symbolic links become copies, which later edits of their targets do not reach");
+    return warnings;
 }
 
 }  // namespace pgcm::upgrade

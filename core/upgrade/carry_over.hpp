@@ -9,6 +9,9 @@ namespace pgcm::upgrade {
 Result<std::vector<std::string>> carry_over_configuration(const Copy& from, const Copy& to,
                                                           const server::Parameters& settings);
 
+// After that: which of the site's files and links the new copy lacks.
+std::vector<std::string> carry_over_warnings(const Copy& from, const Copy& to);
+
 // Copies the small files that a site keeps in a data directory beside the server's and its configuration.
 Result<void> copy_site_files(const std::string& source, const std::string& target);
 

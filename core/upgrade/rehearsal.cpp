@@ -92,7 +92,10 @@ class Rehearser {
     Result<void> create_copy() {
         return run_initdb(given_.old_copy, copy_, given_.survey)
             .and_then([this] { return carry_over_configuration(given_.old_copy, copy_, given_.target.settings); })
-            .map([this](const std::vector<std::string>& dropped) { check_.dropped_settings = dropped; });
+            .map([this](const std::vector<std::string>& dropped) {
+                check_.dropped_settings = dropped;
+                std::ranges::copy(carry_over_warnings(given_.old_copy, copy_), std::back_inserter(check_.warnings));
+            });
     }
 
     void report_lost_group() {

@@ -216,6 +216,23 @@ class Files(Site):
             run(*self.cluster.become_owner, "ln", "-s", place, path).expect(0)
         self.cluster.start_agents(node)
 
+    def test_links_stay_or_are_named(self):
+        node = self.alone()
+        site = self.cluster.folder(self.cluster.dir / "site")
+        for name in ("conf.d", "log"):
+            self.cluster.folder(node.data / name)
+        self.cluster.file(node.data / "large.dump", 2_000_000 * "x")
+        self.move_while_stopped(node, [(node.data / name, site / name) for name in ("pg_hba.conf", "conf.d", "log")])
+        self.settle()
+
+        plan = self.to_17().expect(0).err
+        self.assertIn(f"deletes the old copy: {node.data}/large.dump", plan)
+        self.assertIn(f"do not reach: {node.data}/conf.d", plan)
+        self.settle()
+        self.upgrade("--finish").expect(0)
+        for name in ("pg_hba.conf", "log"):
+            self.assertEqual((node.data / name).resolve(strict=True), site / name)
+
     def test_linked_data_directory_and_wal_stay_on_their_disks(self):
         self.found()
         self.complete()
