@@ -13,7 +13,7 @@ from upgrade_test import runs_installed_program, upgrade
 from waiting import until
 
 
-def released_cluster(commit):
+def released_cluster(commit, **options):
     package = released_package(commit)  # before any host runs, because it may compile
 
     class Released(DebianCluster):
@@ -21,7 +21,7 @@ def released_cluster(commit):
             for node in self:
                 node.machine.install(package)
 
-    cluster = Released(bare=True)
+    cluster = Released(bare=True, **options)
     cluster.init_and_join()
     return cluster
 

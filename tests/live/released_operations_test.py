@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import restore_hosts_test
 import upgrade_power_test
 from mixed_releases_test import released_cluster
-from newer_servers import bin_dir
+from newer_servers import bin_dir, place
 from releases import LATEST
 from restoring import Restoring
 from scenario import Scenario, main
@@ -16,7 +16,7 @@ from waiting import until
 
 class Released(Restoring, Scenario):
     def make_cluster(self):
-        return released_cluster(LATEST)
+        return released_cluster(LATEST, mounts=[f"--bind-ro={place()}"])
 
     @staticmethod
     def pgcm(node, *words):
