@@ -16,7 +16,7 @@ using Json = nlohmann::ordered_json;
 
 // A field that is added to a noun does not compile here until it is in its document, and in document_samples.hpp.
 [[maybe_unused]] void all_fields() {
-    [[maybe_unused]] const auto& [v1, v2, v3, v4, v5, v6, v7, v8, v9, v10] = View{};
+    [[maybe_unused]] const auto& [v1, v2, v3, v4, v5, v6, v7, v8, v9, v10, v11] = View{};
     [[maybe_unused]] const auto& [f1, f2, f3, f4, f5, f6, f7, f8, f9] = OperationFile{};
     [[maybe_unused]] const auto& [g1, g2, g3, g4] = Copied{};
     [[maybe_unused]] const auto& [h1, h2, h3, h4, h5, h6, h7, h8, h9, h10, h11, h12, h13, h14, h15, h16, h17, h18] =
@@ -54,7 +54,8 @@ using Json = nlohmann::ordered_json;
     [[maybe_unused]] const auto& [z1, z2, z3, z4] = Pause{};
     [[maybe_unused]] const auto& [q1, q2, q3, q4, q5, q6, q7, q8] = SwitchoverRequest{};
     [[maybe_unused]] const auto& [b1, b2, b3] = TriedSwitchover{};
-    [[maybe_unused]] const auto& [id, title, by, not_before, step] = PlannedSummary{};
+    [[maybe_unused]] const auto& [id, title, by, not_before, step, kind, coordinator, obstacle, can_go_back] =
+        PlannedSummary{};
 }
 
 TEST(Document, ViewComesBackWhole) {
@@ -131,6 +132,7 @@ TEST(Document, PlannedWorkComesBackWhole) {
     record.policy.nodes[0].maintenance = "by alice: new disk";
     record.view.nodes[0].planned = PlannedSummary{"1", "switchover", "alice", WallTime{1000h}, ""};
     record.view.nodes[1].planned = PlannedSummary{"2", "rolling restart", "bob", std::nullopt, "restart"};
+    record.view.planned = PlannedSummary{"3", "restore", "bob", {}, "swap", "restore", record.view.local, "why", false};
     EXPECT_EQ(read_record(write_record(record)).value(), record);
 }
 
