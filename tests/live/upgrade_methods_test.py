@@ -43,6 +43,7 @@ CREATE FUNCTION note_login() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
     END IF;
 END $$;
 CREATE EVENT TRIGGER note_login ON login EXECUTE FUNCTION note_login();
+ALTER EVENT TRIGGER note_login ENABLE ALWAYS;
 ALTER DATABASE shop SET event_triggers = on;
 """
 TABLES = ("items", "parts", "kept", "nothing", "pg_largeobject")
