@@ -25,14 +25,28 @@ std::string state_in_words(const PlannedOperation& operation) {
     return "in progress";
 }
 
+// The alert's last clause refers to this command.
+std::string advice_for(const Alert& unfinished) {
+    const auto words = output::words(unfinished);
+    return words.substr(0, words.rfind(';'));
+}
+
+Error with_hint(Error error, std::string hint) {
+    error.hint = std::move(hint);
+    return error;
+}
+
 // `unfinished` names the commands for it.
 Result<int> print_operation(const PlannedOperation& operation, bool dry_run, const Options& options,
                             const std::optional<Alert>& unfinished = {}) {
     if (options.for_people()) {
         const auto title = fmt::format("{}, by {}: {}", operation.title, operation.by, state_in_words(operation));
-        const auto advice = unfinished ? "\n" + output::words(*unfinished) : "";
-        return print(output::operation_text(title, operation.report(dry_run), {}, options.style()) +
-                     advice.substr(0, advice.rfind(';')));
+        const auto advice = unfinished ? "\n" + advice_for(*unfinished) : "";
+        // A participant's record has no steps.
+        const auto steps = operation.steps.empty() && unfinished
+                               ? output::printable(title) + "\n"
+                               : output::operation_text(title, operation.report(dry_run), {}, options.style());
+        return print(steps + advice);
     }
 
     auto document = read_ordered_json(operation::operation_text(operation));
@@ -63,11 +77,11 @@ Result<int> show_operation(bool waits, const Options& options) {
     const auto stored =
         cluster.primary().and_then([&](const NodeName& primary) { return cluster.read_operation(primary); });
     const auto unfinished = unfinished_operation(cluster.view(), config->policy.instance);
-    if (const auto shown = operation_to_show(*config, stored.value_or(std::nullopt)); shown && !waits)
-        if (auto printed = print_operation(*shown, false, options, shown->is_active() ? unfinished : std::nullopt);
-            !printed || stored)
-            return printed;
-    if (!stored) return fail(stored.error());
+    if (const auto shown = operation_to_show(*config, stored.value_or(std::nullopt)); shown && !waits) {
+        auto printed = print_operation(*shown, false, options, shown->is_active() ? unfinished : std::nullopt);
+        return printed && !stored ? fail(with_hint(stored.error(), "pgcm status")) : printed;
+    }
+    if (!stored) return fail(unfinished ? with_hint(stored.error(), advice_for(*unfinished)) : stored.error());
     if (!*stored)
         return print(options.for_people() ? "no operation" : R"({"state":"none","schema":"pgcm.planned_operation/1"})");
 

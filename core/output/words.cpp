@@ -269,7 +269,7 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "resume the replay"},
     {AlertCode::system_differs,
      "{node|a node} belongs to another cluster[: its system identifier is {system_identifier}][, not {expected}]; "
-     "remove it with `pgcm remove`, or re-clone it"},
+     "outside an upgrade, run `pgcm remove` or re-clone it"},
     {AlertCode::diverged,
      "{node|a standby} has WAL that the primary does not have[: timeline {timeline} at {lsn}, the primary is on "
      "{primary_timeline}][, begun by another promotion, {promotion}]; run `pgcm demote` there to rebuild it"},

@@ -4,6 +4,7 @@
 
 #include "os/file_access.hpp"
 #include "os/tree.hpp"
+#include "output/units.hpp"
 #include "server/data_directory/used_places.hpp"
 
 namespace pgcm::upgrade {
@@ -78,6 +79,26 @@ Result<void> apply_access(const CopyAccess& access, const Copy& copy, AccessSync
         }
     }
     return {};
+}
+
+std::string basebackup_obstacle(const Copy& copy) {
+    const auto is_sites = [](const TreeEntry& entry) {
+        const auto name = base_name(entry.path);
+        const bool is_servers =
+            server::is_postgres_directory(name) || name == "lost+found" || name.starts_with("pgsql_tmp");
+        return entry.facts.kind != FileKind::other && !(is_servers && entry.below == "/" + name);
+    };
+    const auto check = [](const TreeEntry& entry) -> Result<void> {
+        if (refusal(entry.path, to_read) == std::errc::permission_denied)
+            return fail("the server's user cannot read " + entry.path);
+        // pg_basebackup gives a directory its mode before it fills it.
+        const bool is_read_only = entry.facts.kind == FileKind::directory && (entry.facts.ownership.mode & 0200U) == 0;
+        if (is_read_only && !names_in(entry.path).value_or(Paths{}).empty())
+            return fail("the directory " + entry.path + " is read-only");
+        return {};
+    };
+    const auto checked = walk_tree(resolved_path(copy.paths.data_dir), {.includes = is_sites, .visit = check});
+    return checked ? "" : output::printable(checked.error().what);
 }
 
 Result<void> create_directory_like(const std::string& path, const std::string& model) {

@@ -18,6 +18,9 @@ enum class AccessSync { each_file, by_caller };
 // To those places of `copy`, and with group access to the server's files in them.
 Result<void> apply_access(const CopyAccess& access, const Copy& copy, AccessSync sync);
 
+// Why pg_basebackup would fail on the site's files in that copy; empty: no reason is known.
+std::string basebackup_obstacle(const Copy& copy);
+
 // Creates it if it is missing, and those above it, which all users may enter. On disk before it returns.
 Result<void> create_directory_like(const std::string& path, const std::string& model);
 

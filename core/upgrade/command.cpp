@@ -114,6 +114,7 @@ class UpgradeCommand : operation::Command {
         }
 
         if (auto kept = check_keeper(*states); !kept) return fail(kept.error());
+        if (auto possible = check_clone_sources(*states); !possible) return fail(possible.error());
 
         const auto& state = states->at(primary());
         const int old_version = state.at("old_version");
@@ -172,6 +173,21 @@ class UpgradeCommand : operation::Command {
             ErrorCode::refused,
             fmt::format("cannot roll back: {} had the old version's data, and is no longer a node", keeper.str()),
             "pgcm upgrade --finish");
+    }
+
+    // A primary whose old copy is spent clones the keeper, and such a standby clones the primary, while writes wait.
+    Result<void> check_clone_sources(const States& states) const {
+        const auto keeper = NodeName::make(states.at(primary()).value("keeper", ""));
+        for (const auto& state : states) {
+            if (!is_spent(state)) continue;
+            const auto source = state.first == primary() ? keeper.value() : primary();
+            if (const auto obstacle = states.at(source).value("basebackup_obstacle", ""); !obstacle.empty())
+                return fail(
+                    ErrorCode::refused,
+                    fmt::format("cannot roll back: pg_basebackup must clone {}, where {}", source.str(), obstacle),
+                    "change its mode or move it away, and run this again");
+        }
+        return {};
     }
 
     // Otherwise this node would stop the only copy that it can run. A keeper that still copies has no server.

@@ -77,9 +77,9 @@ bool has_space_for_second(const Copy& copy) {
 }
 
 // Of a held agent.
-Result<void> raise_term(const std::string& state_dir, Term term) {
+Result<void> amend_state(const std::string& state_dir, const Abandonment& plan) {
     auto state = node::load_state(state_dir, boot_id()).state;
-    if (std::exchange(state.asked, term) >= term) return {};
+    plan.apply_to(state);
     return node::store_state(state_dir, node::state_document(state, boot_id()));
 }
 
@@ -316,7 +316,7 @@ Result<void> UpgradeHost::abandon() {
         hold_agent().and_then([&] { return select(plan.keeps_new_copy ? record_.new_copy : record_.old_copy); });
     if (done) done = kill(unused());
     if (done && &current() == &record_.old_copy && record_.is_old_copy_spent) done = restore_from_keeper();
-    if (done) done = raise_term(config_.state_dir, plan.term);
+    if (done) done = amend_state(config_.state_dir, plan);
     if (done) done = start(is_standby());
     return done.and_then([this] { return end(); });
 }

@@ -9,6 +9,7 @@
 #include "os/clock.hpp"
 #include "output/units.hpp"
 #include "server/data_directory/used_places.hpp"
+#include "upgrade/access.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/method.hpp"
 #include "upgrade/programs.hpp"
@@ -92,6 +93,8 @@ class NodeChecker {
         if (const auto wal = old_.paths.data_dir + "/pg_wal"; !is_link(wal) && is_mount_point(wal))
             check_.warnings.emplace_back(
                 "pg_wal is a mount point, but the new copy keeps its WAL in its data directory");
+        if (const auto obstacle = basebackup_obstacle(old_); !obstacle.empty())
+            check_.warnings.push_back("a rollback could not clone this node: " + obstacle);
         return {};
     }
 

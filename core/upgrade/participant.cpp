@@ -35,6 +35,11 @@ bool UpgradeParticipant::may_leave() const {
     return operation::has_acting_agent(coordinator()) && has_its_version && is_complete() && !is_about_to_stop;
 }
 
+void Abandonment::apply_to(State& state) const {
+    state.asked = std::max(state.asked, term);
+    if (needs_no_comparison && !keeps_new_copy) state.memory_lost = false;
+}
+
 Abandonment plan_abandonment(operation::Host& host, const UpgradeRecord& record, bool is_on_new_copy,
                              bool has_new_files) {
     const auto& view = host.cluster().probe();
@@ -47,6 +52,8 @@ Abandonment plan_abandonment(operation::Host& host, const UpgradeRecord& record,
     constexpr Term margin = 1000;
     if (!is_coordinator && !primary)
         plan.term = std::max(record.term, failover::highest_term(view, State{}, host.config().policy)) + margin;
+    // Of two nodes, no second standby will come. The old copy had all WAL before the new one was made.
+    plan.needs_no_comparison = !is_coordinator && host.config().nodes.size() == 2 && record.has_new_data;
     if (host.request() == LocalRequest::abandon_to_old || !has_new_files) return plan;
 
     const auto runs_new_version = [&](const NodeName& name) {

@@ -1,6 +1,7 @@
 #pragma once
 // A standby's part in an upgrade or its rollback (PROTOCOL.md, "Major upgrades"): it holds its agent, and runs the
 // version that the coordinator serves.
+#include "model/state.hpp"
 #include "upgrade/coordinator.hpp"
 
 namespace pgcm::upgrade {
@@ -31,6 +32,10 @@ class UpgradeParticipant : public operation::Participant {
 struct Abandonment {
     bool keeps_new_copy = false;
     Term term = 0;  // the local agent must ask for a higher one
+    // The agent loses its state with each change of the copy, and then waits for a second standby to compare with.
+    bool needs_no_comparison = false;
+
+    void apply_to(State& state) const;
 };
 // For the local node, which may be the coordinator. `has_new_files`: the new copy has its control file.
 Abandonment plan_abandonment(operation::Host& host, const UpgradeRecord& record, bool is_on_new_copy,

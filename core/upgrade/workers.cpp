@@ -1,6 +1,7 @@
 #include "upgrade/workers.hpp"
 
 #include "node/backup_status.hpp"
+#include "upgrade/access.hpp"
 #include "upgrade/layout.hpp"
 #include "upgrade/node_check.hpp"
 
@@ -51,6 +52,7 @@ class OrderHandler {
                 {"unused_data_dir", host.unused().paths.data_dir},
                 {"has_unused_copy", exists(host.unused().paths.data_dir + "/PG_VERSION").value_or(false)},
                 {"old_copy_spent", record_->is_old_copy_spent},
+                {"basebackup_obstacle", basebackup_obstacle(record_->old_copy)},
                 {"keeper", record_->keeper.str()},
                 {"stopped_at", record_->stopped_at ? format_time(*record_->stopped_at) : ""}};
     }

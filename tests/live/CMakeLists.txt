@@ -78,6 +78,7 @@ pgcm_planned_test(rollback_power hosts upgrade_power PowerLoss.test_rollback)
 
 set(group upgrade_sites)
 pgcm_planned_test(upgrade_methods root upgrade_methods Methods)
+pgcm_planned_test(upgrade_two_nodes root upgrade_methods TwoNodes)
 pgcm_planned_test(upgrade_writes root upgrade_methods Writes)
 pgcm_planned_test(upgrade_site root upgrade_site Check)
 pgcm_planned_test(upgrade_files root upgrade_site Files)

@@ -234,6 +234,45 @@ class Methods(UpgradeScenario):
         self.assert_all_have(before, 15)
 
 
+class TwoNodes(UpgradeScenario):
+    size = 2
+    durability = "async"
+
+    def test_the_keeper_can_be_cloned_and_go_on_alone(self):
+        first = self.found()
+        first.sql("CREATE TABLE kept AS SELECT 1 AS id", 30)
+        self.complete()
+        keeper = self.cluster["p2"]
+        folder = self.cluster.folder(keeper.data / "site")
+        (folder / "key").write_text("secret")
+        folder.chmod(0o500)
+        self.assertIn(f"{folder} is read-only", self.to_17().expect(0).err)
+        self.settle()
+
+        self.assertIn(f"clone p2, where the directory {folder} is", self.upgrade("--rollback").expect(5).err)
+        folder.chmod(0o700)
+        (folder / "key").chmod(0o600)
+        self.assertIn(f"cannot read {folder}/key", self.upgrade("--rollback").expect(5).err)
+        (folder / "key").unlink()
+        first.sql("INSERT INTO kept VALUES (2)", 30)
+
+        command = subprocess.Popen(first.pgcm(None, "upgrade", "--rollback", "--yes"),
+                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(command.wait)
+        self.addCleanup(command.kill)
+        until("the agent is held", (first.state / "upgrade.hold").exists, 120)
+        self.cluster.lose_host(first)
+        self.upgrade("--rollback", "--abandon", node=keeper).expect(0)
+        self.assertIs(self.cluster.wait_primary(first), keeper)
+        keeper.sql("INSERT INTO kept VALUES (3)", 30)
+
+        self.cluster.start_agents(first)
+        self.upgrade("--rollback", "--abandon").expect(0)
+        self.settle()
+        for node in self.cluster:
+            self.assertEqual(node.value("SELECT array_agg(id ORDER BY id) FROM kept"), [1, 3], node.name)
+
+
 class Writes(UpgradeScenario):
     def let_triggers_fire(self):
         """Stands in for any other writer in pg_upgrade's servers, such as a preloaded library."""

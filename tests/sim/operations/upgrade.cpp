@@ -52,8 +52,7 @@ class UpgradingHost : public SimulatedHost {
         const auto plan = plan_abandonment(*this, record, server.upgraded, !new_copy.rewinding);
         auto done = hold_agent().and_then([&] { return select(plan.keeps_new_copy); });
         if (done && !server.upgraded && record.is_old_copy_spent) done = restore_old_copy(number_of(record.keeper));
-        auto& asked = operations.agent(node).disk.state.asked;
-        if (done) asked = std::max(asked, plan.term);
+        if (done) plan.apply_to(operations.agent(node).disk.state);
         return done.and_then([this] { return start(server.standby_signal); }).and_then([this] { return end(); });
     }
 };

@@ -318,6 +318,28 @@ TEST_F(UpgradingStandby, AbandonsOnRequestOrWithoutItsCoordinator) {
     EXPECT_EQ(iteration(), "abandon");
 }
 
+TEST_F(UpgradingStandby, IsElectedAloneOnlyWithTheOldCopyOfTwoNodes) {
+    const auto waits = [this] {
+        State state;
+        state.memory_lost = true;
+        state.asked = 5000;
+        plan().apply_to(state);
+        EXPECT_EQ(state.asked, 5000);
+        return state.memory_lost;
+    };
+    record.has_new_data = true;
+    EXPECT_TRUE(waits());
+    settings.nodes.pop_back();
+    EXPECT_FALSE(waits());
+    record.has_new_data = false;
+    EXPECT_TRUE(waits());
+    record.has_new_data = record.is_cloned = tasks.is_new = true;
+    EXPECT_TRUE(waits());
+    tasks.is_new = false;
+    record.coordinator = *settings.local;
+    EXPECT_TRUE(waits());
+}
+
 TEST_F(UpgradingStandby, RunsTheVersionThatTheCoordinatorServes) {
     up("a", Role::primary, 17);
     EXPECT_EQ(iteration(), "pgcm-holds/b start");
