@@ -82,7 +82,8 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::wal_unarchived, {"warning"}},
     {AlertCode::wal_diverged, {"warning"}},
     {AlertCode::maintenance, {"notice", "The fact \"why\" has the requester and the reason."}},
-    {AlertCode::operation_planned, {"notice", "The facts are title, by, state, and not_before or step."}},
+    {AlertCode::operation_planned,
+     {"notice", "The facts are title, by, state, not_before or step, message, coordinator, loses, and its commands."}},
     {AlertCode::pooler_failed,
      {"warning",
       "For 3 s it was unreachable, was not repointed, lacked a node's file, had an entry that does not follow the "

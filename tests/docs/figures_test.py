@@ -27,7 +27,7 @@ FIGURES = {
         ("node/pooler/keeper.cpp", "standby_repoint_delay", "do so after {} s"),
         ("node/pooler/keeper.cpp", "longest_pause", "at the latest {} s"),
         ("node/pooler/keeper.cpp", "abandoned_pause_timeout", "within about {} s"),
-        ("upgrade/coordinator.cpp", "longest_upgrade_pause", "{} s in an upgrade"),
+        ("upgrade/coordinator_tasks.cpp", "longest_upgrade_pause", "{} s in an upgrade"),
     ],
     "pgcm-serve.1": [
         ("monitor/host_watch.cpp", "login_period", "a new login every {} s"),
