@@ -112,6 +112,7 @@ const char* Failover::learn(const ActionEnded& ended, BootTime now, Output& out)
     const bool untried = !ended.begun || (ended.error && !asked_for_) || refused;
     if (ended.action.kind == ActionKind::promote && untried && state_.promotes)
         state_.promotes->only_planned = only_planned_;
+    if (ended.action.kind == ActionKind::switchover && !ended.begun) state_.tried.reset();
     if (ended.begun) end(ended.action, ended.error, now);
     if (is_fence(ended.action)) return look(now, out), nullptr;
     if (ended.begun && !ended.error && !waiting_.empty()) {

@@ -19,9 +19,12 @@ struct Primary : SteppedAgent {
         local().rules[agent_session(called("b"))] = rules_of(failover.policy());
         win();
     }
-    Action hand_over() {
+    Action ask() {
         local().switchover = SwitchoverRequest{"id", called("a"), called("b"), Timeline{1}, {}, {}, WallTime{1h}, {}};
-        auto action = begin(ActionKind::switchover);
+        return begin(ActionKind::switchover);
+    }
+    Action hand_over() {
+        auto action = ask();
         vote();
         learn(HandsOver{called("b")});
         return action;
@@ -63,6 +66,18 @@ TEST(HandOverSteps, end_with_a_failed_switchover_whose_cause_is_recorded) {
     EXPECT_EQ(agent.state().tried, (TriedSwitchover{"id", "the cause", agent.now}));
     EXPECT_FALSE(agent.failover.hands_over());
     EXPECT_FALSE(agent.state().hands_over_since);
+}
+
+TEST(HandOverSteps, are_not_tried_if_other_work_came_first) {
+    Primary agent;
+    agent.learn(ActionEnded{agent.ask(), {}, false});
+    EXPECT_FALSE(agent.state().tried);
+
+    agent.now += 1ms;
+    agent.fail(agent.ask());
+    agent.now += 1ms;
+    agent.learn(ActionEnded{agent.begin(ActionKind::decline_switchover), {}, false});
+    EXPECT_TRUE(agent.state().tried);
 }
 
 TEST(HandOverSteps, do_not_take_a_timeout_for_proof_that_the_target_stayed_a_standby) {
