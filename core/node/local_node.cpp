@@ -12,6 +12,7 @@
 #include "failover/stuck_server.hpp"
 #include "failover/sync_record.hpp"
 #include "model/assert.hpp"
+#include "model/operation_kind.hpp"
 #include "node/child_call.hpp"
 #include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
@@ -279,6 +280,13 @@ class LocalExecutor final : public ActionExecutor {
     }
 
     asio::awaitable<Result<std::string>> switch_over(server::Site& site, NodeName to, const View& view) {
+        // Any other switchover may be meant to get away from a broken server.
+        const auto& planned = view.find(site.node)->planned;
+        if (planned && planned->kind == name_of(OperationKind::rolling_restart) && !dry_run_) {
+            const auto startable = co_await check_next_start();
+            if (!startable) co_return fail(startable.error());
+        }
+
         const auto& asked = *view.find(site.node)->switchover;
         const auto& clock = local_node_.data().clock();
         server::HandOverRequest request{to,

@@ -107,6 +107,14 @@ class RollingRestart(PlannedWork):
         self.assertNotIn(self.primary.name, self.restarted_since(before))
         self.pgcm("operation", "--cancel", code=5)
 
+    def test_a_primary_that_would_not_start_again_is_not_stopped(self):
+        before = self.postmasters()
+        self.primary.sql("ALTER SYSTEM SET shared_preload_libraries = 'missing'")
+        self.assertIn("would not start again", self.pgcm("restart", "--rolling", "--pending", "--yes", code=5).err)
+        self.assertEqual(self.postmasters(), before)
+        self.primary.sql("ALTER SYSTEM RESET shared_preload_libraries")
+        self.pgcm("restart", "--rolling", "--yes")
+
     def test_refused_while_an_agent_is_down(self):
         before = self.postmasters()
         self.cluster.end_agents(self.standbys[-1])

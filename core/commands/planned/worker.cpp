@@ -125,6 +125,8 @@ class PlannedTasks final : public operation::PlannedCoordinator {
         });
         const auto done = switch_over(config(), {.to = to ? std::optional{*to} : std::nullopt});
         if (!done) return fail(done.error());
+        if (operation_.kind == OperationKind::rolling_restart)
+            if (auto back = wait_until_back(step.node); !back) return fail(back.error());
         cluster_.probe();
         return cluster_.primary().value_or(NodeName{}).str() + " is the primary";
     }
