@@ -17,6 +17,10 @@ config::Config with_lock_timeout(config::Config config) {
     return config;
 }
 
+bool has_server(const View& view, Reach reach) {
+    return std::ranges::count(view.servers(), reach, &Observation::reach) > 0;
+}
+
 tl::unexpected<Error> held_by(const std::string& session) {
     return fail(ErrorCode::busy, "another command is in progress: " + session.substr(postgres::command_session.size()),
                 "retry when it has finished, or interrupt it");
@@ -29,14 +33,21 @@ CommandLock::CommandLock(config::Config config, const std::string& title, std::v
                fmt::format("{}{}, by {}", postgres::command_session, title, user_and_host())),
       preconditions_(std::move(preconditions)) {}
 
+// A server that answers late may be the primary, which shows the running operation and the lock.
 Result<void> CommandLock::check_preconditions() {
-    const auto& view = cluster_.probe();
+    const bool is_complete = cluster_.wait_until(lock_query_timeout, [](const View& view) {
+        return !primaries(view, std::nullopt).empty() || !has_server(view, Reach::stalled);
+    });
+    const auto& view = cluster_.view();
+    if (!is_complete && !has_server(view, Reach::accepting))
+        return fail(ErrorCode::timeout, "no server answers, so another command may be in progress", "pgcm status");
+
     for (const auto& precondition : preconditions_)
         if (auto holds = precondition(view); !holds) return holds;
     return {};
 }
 
-// All commands lock in the same order, so one of two always succeeds. A server that fails meanwhile is left out.
+// All commands lock in the same order, so one of two always succeeds. A standby that fails meanwhile is left out.
 Result<void> CommandLock::try_lock() {
     // Any role may take an advisory lock, so only the sessions of other commands are in the way.
     const auto sql = fmt::format(R"(
@@ -47,8 +58,10 @@ SELECT CASE WHEN NOT pg_try_advisory_lock{} THEN (SELECT application_name FROM p
                                  postgres::command_session);
     for (const auto* server : cluster_.view().servers()) {
         if (server->reach != Reach::accepting) continue;
-        if (const auto holder = cluster_.query(server->node, sql); holder && holder->single())
-            return held_by(*holder->single());
+        const auto holder = cluster_.query(server->node, sql);
+        if (holder && holder->single()) return held_by(*holder->single());
+        if (!holder && holder.error().code == ErrorCode::timeout && server->role == Role::primary)
+            return fail(holder.error());
     }
     return {};
 }

@@ -6,6 +6,7 @@ import time
 
 from newer_servers import bin_dir
 from pooler import PooledCluster, Poolers
+from processes import signal_all
 from scenario import main
 from waiting import Session, until
 
@@ -54,6 +55,18 @@ class CommandPairs(PooledCluster):
             first.kill()
             until("the lock ends with its process", lambda: not self.cluster["p1"].sql(HOLDER))
             self.assertEqual(self.state(), before, words)
+
+    def test_1_servers_that_answer_late_hide_no_lock(self):
+        before = self.state()
+        first = self.begin("pause")
+        self.stop_with_lock(first)
+        postmasters = [node.postmaster() for node in self.cluster]
+        signal_all(postmasters, signal.SIGSTOP)
+        second = self.begin("alter", self.standbys[0].name, "priority=7")
+        time.sleep(1.5)  # longer than its first probe
+        signal_all(postmasters, signal.SIGCONT)
+        self.assertEqual(second.wait(60), 6, second.stderr.read())
+        self.assertEqual(self.state(), before)
 
     def test_2_rolling_restart_whose_command_is_gone(self):
         command = self.begin("restart", "--rolling", "--yes")
