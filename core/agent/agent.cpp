@@ -127,6 +127,10 @@ std::string Agent::status_message() const {
         if (local.role == Role::primary || local.wal_receiver)
             std::erase_if(alerts, [](const Alert& alert) { return alert.code == AlertCode::operation_failed; });
 
+        // `pgcm status` calls no cluster healthy whose pooler may point at a standby.
+        if (const auto problem = poolers_.problem(0ms))
+            alerts.push_back({AlertCode::pooler_failed, Severity::warning, config_.local, {{"message", *problem}}});
+
         const bool is_archiving = local.role == Role::primary && local.archives && host_checks_;
         if (const auto window = is_archiving ? host_checks_->backup_window() : std::nullopt)
             message = with_backup_window(std::move(message), *window);

@@ -21,7 +21,7 @@ void AlertFilter::track_planned_work(const View& view) {
     }
 }
 
-bool AlertFilter::is_expected(const Alert& alert, BootTime now) const {
+bool AlertFilter::is_expected(const Alert& alert, const View& view) const {
     switch (alert.code) {
         case AlertCode::no_primary: return planned_ && planned_->is_primary;
         case AlertCode::lease_without_primary:  // every promotion begins so
@@ -30,8 +30,9 @@ bool AlertFilter::is_expected(const Alert& alert, BootTime now) const {
         case AlertCode::node_unreachable: return planned_ && alert.node == planned_->node;
         case AlertCode::no_standby: return planned_.has_value();
         case AlertCode::not_following:
-        case AlertCode::sync_degraded: return planned_ || now < *started_at_ + grace_period;
-        case AlertCode::hba_differs: return true;  // the nodes are changed one after the other
+        case AlertCode::sync_degraded: return planned_ || view.at < *started_at_ + grace_period;
+        case AlertCode::hba_differs: return true;                        // the nodes are changed one after the other
+        case AlertCode::pooler_failed: return alert.node != view.local;  // other agents report it without delay
         default: return failover::is_caused_by_reload(alert.code);
     }
 }
@@ -41,7 +42,7 @@ Alerts AlertFilter::apply(Alerts alerts, const View& view) {
     const auto before = std::exchange(report_from_, {});
     std::erase_if(alerts, [&](const Alert& alert) {
         const std::pair key{alert.code, alert.node};
-        const auto if_new = view.at + (is_expected(alert, view.at) ? grace_period : 0ms);
+        const auto if_new = view.at + (is_expected(alert, view) ? grace_period : 0ms);
         report_from_[key] = before.contains(key) ? before.at(key) : if_new;
         return view.at < report_from_[key];
     });

@@ -16,7 +16,7 @@ class AlertFilter {
 
   private:
     void track_planned_work(const View& view);
-    bool is_expected(const Alert& alert, BootTime now) const;
+    bool is_expected(const Alert& alert, const View& view) const;
 
     std::optional<BootTime> started_at_;
     struct PlannedStop {

@@ -21,8 +21,6 @@ constexpr milliseconds standby_repoint_delay = 2s;
 constexpr milliseconds abandoned_pause_timeout = 3s;
 // Clients wait no longer than this for a switchover or a restart that hangs.
 constexpr milliseconds longest_pause = 8s;
-// A restart of a pooler raises no alert.
-constexpr milliseconds pooler_alert_delay = 3s;
 // While the pooler's entries stay the same, after a check that passed and after one that failed.
 constexpr milliseconds pooler_check_period = 60s, pooler_recheck_period = 5s;
 
@@ -54,7 +52,7 @@ asio::awaitable<void> PoolerKeeper::tend_once(View view) {
         auto& pooler = poolers_.emplace_back(executor_, config_, configured);
         const auto outcome = co_await tend(pooler);
         record(pooler, outcome);
-        if (!outcome) pooler.failing_since = clock_.now() - pooler_alert_delay;  // there is no second attempt
+        if (!outcome) pooler.failing_since = clock_.now() - alert_delay;  // there is no second attempt
     }
 }
 
@@ -111,9 +109,9 @@ void PoolerKeeper::resume_with_next_primary() {
     if (pause_ && !resume_after_) resume_after_ = clock_.now();
 }
 
-std::optional<std::string> PoolerKeeper::problem() const {
+std::optional<std::string> PoolerKeeper::problem(milliseconds duration) const {
     for (const auto& pooler : poolers_)
-        if (pooler.failing_since && clock_.now() >= *pooler.failing_since + pooler_alert_delay) return pooler.failure;
+        if (pooler.failing_since && clock_.now() >= *pooler.failing_since + duration) return pooler.failure;
     return std::nullopt;
 }
 

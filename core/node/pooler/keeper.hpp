@@ -28,8 +28,10 @@ class PoolerKeeper {
     // The pause ends as soon as a later probe shows a primary.
     void resume_with_next_primary();
 
-    // Why a pooler could not be controlled in the last seconds.
-    std::optional<std::string> problem() const;
+    // A restart of a pooler pages nobody.
+    static constexpr milliseconds alert_delay = 3s;
+    // Why a pooler could not be controlled for that long.
+    std::optional<std::string> problem(milliseconds duration = alert_delay) const;
 
   private:
     struct Tended {
