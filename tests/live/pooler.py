@@ -1,6 +1,7 @@
 """Debian's PgBouncer beside a LocalCluster, with the files that `pgcm config pgbouncer` writes."""
 import os
 import shutil
+import signal
 import subprocess
 
 import psycopg2
@@ -44,6 +45,12 @@ class Pooler:
     def kill(self):
         self.process.kill()
         self.process.wait(PATIENCE)
+
+    def freeze(self):
+        self.process.send_signal(signal.SIGSTOP)
+
+    def thaw(self):
+        self.process.send_signal(signal.SIGCONT)
 
     def answers(self):
         try:

@@ -1,0 +1,35 @@
+"""A case is written TARGET:DAMAGE:PLACE:LAYOUT:MOMENT, and a seed chooses one."""
+import random
+from collections import namedtuple
+
+from faults import BY_NAME, KINDS
+
+LAYOUTS = {"three": 8, "witness": 1.3, "etcd": 0.7}
+MOMENTS = {"rest": 28, "switchover": 3, "restart": 2, "rebuild": 2, "settings": 1, "rotate": 1, "backup": 1,
+           "upgrade": 1, "restore": 1}
+PLACES = {"primary": 5, "standby": 4}
+
+
+class Case(namedtuple("Case", "fault place layout moment")):
+    def __str__(self):
+        return ":".join([self.fault.name, *self[1:]])
+
+    @classmethod
+    def named(cls, name):
+        """The layout and the moment may be left out."""
+        target, damage, place, *more = name.split(":")
+        case = cls(BY_NAME[f"{target}:{damage}"], place, *more, *("three", "rest")[len(more):])
+        if place not in case.fault.places or case.layout not in LAYOUTS or case.moment not in MOMENTS:
+            raise ValueError(name)
+        return case
+
+    @classmethod
+    def of_seed(cls, seed):
+        dice = random.Random(seed)
+
+        def weighted(pairs):
+            return dice.choices(*zip(*pairs))[0]
+        fault = dice.choice(weighted(KINDS))
+        place = weighted((place, PLACES.get(place, 1)) for place in fault.places)
+        layout = place if place in LAYOUTS else weighted(LAYOUTS.items())
+        return cls(fault, place, layout, weighted(MOMENTS.items()) if layout == "three" else "rest")

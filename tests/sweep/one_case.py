@@ -1,0 +1,63 @@
+"""Runs one case, in namespaces of its own, and prints its result as the last line."""
+import json
+import os
+import sys
+
+from cases import Case
+from cluster import guard
+from faults import NoEffect
+from hosts import SQL_ERRORS, Site, say
+from kept_logs import keep_logs
+from oracle import Oracle
+
+
+def try_case(case, site):
+    primary = site.cluster.healthy()
+    standbys = [node for node in site.cluster if node is not primary]
+    nodes = {"standby": [site.dice.choice(standbys)], "all": list(site.cluster)}.get(case.place, [primary])
+    struck = {"catalog": list(site.cluster), "witness": [site.third], "etcd": [site.third], "pooler": [],
+              "repository": []}.get(case.place, nodes)
+    scripts = [case.fault.script(site, node) for node in nodes]
+
+    def advance():
+        for script in scripts:
+            next(script, None)
+
+    with site.application:
+        site.settle()
+        try:
+            advance()
+            site.begin(case.moment, primary, site.dice.choice(standbys))
+            oracle = Oracle(site, primary, struck)
+            say(f"{case} strikes {[node.name for node in nodes]}; {primary.name} is the primary")
+            advance()
+        except (NoEffect, *SQL_ERRORS) as error:
+            return {"outcome": "no effect", "violations": [str(error)]}
+        site.later(3, site.move_on)
+        oracle.while_damaged()
+
+        say("undoing the damage")
+        advance()
+        site.power_on_all()
+        oracle.after_repair()
+    oracle.at_end()
+    return {"outcome": "FAILED" if oracle.violations else "held", "violations": oracle.violations,
+            "outage": oracle.outage}
+
+
+def main():
+    assert os.getppid() == 1, "tests/sweep/run starts this"
+    guard(seconds=600)
+    case = Case.named(sys.argv[1])
+    site, result = Site(case), {}
+    try:
+        result = try_case(case, site)
+    finally:
+        site.ending.set()
+        if result.get("outcome", "FAILED") == "FAILED":
+            say("the clients' errors:", *{error[1:] for error in site.application.errors})
+            keep_logs(site.cluster.base)
+    print(json.dumps(result))
+
+
+main()

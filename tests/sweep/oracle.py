@@ -1,0 +1,171 @@
+"""Judges a case by what the clients saw and what pgcm said. Of the fault it knows only which hosts it struck.
+
+Its exceptions:
+A. A struck node's copy may stay damaged. pgcm reads no table, so it cannot know.
+B. While damage lasts on a majority, no command can help. A critical alert is required, unless pgcm cannot run on any
+   host, and its command is run once the damage is undone.
+C. A primary whose agent is dead or frozen is replaced although its clients commit: nothing renews its lease.
+D. A restore discards the commits between its target and its end.
+E. A promised time may be exceeded by SLACK, because several clusters share the machine.
+"""
+import collections
+import datetime
+import re
+import time
+
+from clients import overlap
+from hosts import SQL_ERRORS, say
+
+LONGEST_OUTAGE = 40
+WATCH = 20  # seconds in which a fault can show
+SLACK = 5
+HEALING = 40  # seconds before the operator acts, and after each command
+MOST_REPEATS, REPEAT_WINDOW = 12, 30
+
+# Commands that only show something, or that give up data or a host.
+NO_REMEDY = re.compile(r"history|elect|probe|check|list|join|recover|remove|--force|strict|--addresses|operation$"
+                       r"|[A-Z]{4}")
+STOPS_PRIMARY = re.compile(r'action="(give_way|fence|stop)" step="begins"')
+
+
+def wait(condition, seconds, pause=0.2):
+    deadline = time.monotonic() + seconds
+    while not (answer := condition()) and time.monotonic() < deadline:
+        time.sleep(pause)
+    return answer
+
+
+def timed_lines(node, since):
+    """Of its agent's log, with monotonic times."""
+    ahead = time.time() - time.monotonic()
+    for stamp, text in re.findall(r"(?m)^(\d{4}-\S+Z) (.*)", node.log(everything=True)):
+        at = datetime.datetime.fromisoformat(stamp).timestamp() - ahead
+        if at >= since:
+            yield at, text
+
+
+def summary(status):
+    return [f"{alert['code']} {alert['node'] or ''}".strip() for alert in status.get("alerts", [])]
+
+
+class Oracle:
+    def __init__(self, site, primary, struck):
+        self.site, self.clients, self.primary, self.struck = site, site.application, primary, struck
+        self.began, self.violations, self.outage = time.monotonic(), [], None
+
+    def require(self, rule, condition, what):
+        if not condition:
+            say(f"VIOLATION of rule {rule}: {what}")
+            self.violations.append(f"{rule}: {what}")
+        return condition
+
+    def status(self):
+        return self.site.status(avoiding=self.struck)
+
+    def told_status(self):
+        status = self.status()
+        say("status:", status.get("verdict"), *(f"\n    {alert['text']}" for alert in status.get("alerts", [])))
+        return status
+
+    def while_damaged(self):
+        time.sleep(WATCH)
+        now = time.monotonic()
+        commits = wait(lambda: self.clients.commits_since(now), LONGEST_OUTAGE - self.clients.stopped_for())
+        self.outage = round(self.clients.outage(self.began), 1)
+        self.check_failover()
+        status = self.told_status()
+        if commits:
+            self.check_promise(status)
+        elif len(self.struck) <= 1:
+            self.require(2, False, f"no commit for {LONGEST_OUTAGE} s: {summary(status)}")
+        elif status:
+            alerts = status["alerts"]
+            self.require(2, any(alert["severity"] == "critical" for alert in alerts)
+                         and any(alert["node"] and "`" in alert["text"] for alert in alerts),
+                         f"no commit, and no critical alert with a node and a command: {summary(status)}")
+
+    def check_failover(self):
+        if self.site.command or self.clients.rows[-1].node == self.primary.name:
+            return
+        self.require(4, self.primary in self.struck, "a primary that was not struck was replaced")
+        stops = [at for at, text in timed_lines(self.primary, self.began) if STOPS_PRIMARY.search(text)]
+        if not stops:
+            return
+        errors = [at for at, node, _ in self.clients.errors if node == self.primary.name and self.began < at < stops[0]]
+        last = max(row.acknowledged for row in self.clients.rows if row.node == self.primary.name)
+        self.require(4, errors or last < stops[0], "a primary was replaced while its clients committed")
+
+    def check_promise(self, status):
+        losses = status.get("guarantee", {}).get("losses", [])
+        promised = [loss for loss in losses if loss["primary"] and loss["outage_ms"] is not None]
+        if status.get("verdict") == "healthy" and self.site.pooler:
+            self.require(3, wait(self.site.pooler.writes_to, SLACK), "healthy, but the pooler takes no write")
+        # The loss of a sound host shows the most, and that of the primary more than a standby's.
+        sound = [loss for loss in promised if self.site.host(loss["lost"]) not in self.struck] or promised
+        if not sound:
+            return
+        loss = self.site.dice.choices(sound, [3 if one["lost"] == status["primary"] else 1 for one in sound])[0]
+        say("losing a host:", loss)
+        self.site.power_off(self.site.host(loss["lost"]))
+        lost_at, limit = time.monotonic(), loss["outage_ms"] / 1000 + SLACK
+        time.sleep(limit + 7)  # and the lease
+        self.require(3, self.clients.outage(lost_at) <= limit,
+                     f"{status['verdict']}, but writes stopped without {loss['lost']}: {summary(status)}")
+
+    def is_healthy(self):
+        now = time.monotonic()
+        return (wait(lambda: self.clients.commits_since(now), 2) and self.status().get("verdict") == "healthy"
+                and self.site.cluster.is_well())
+
+    def after_repair(self):
+        tried = set()
+        while not wait(self.is_healthy, HEALING, pause=2):
+            status = self.told_status()
+            remedies = [(command, alert["node"]) for alert in status.get("alerts", [])
+                        for command in re.findall(r"`((?:pgcm|systemctl) [^`]*)`", alert["text"])
+                        if not NO_REMEDY.search(command) and (command, alert["node"]) not in tried]
+            if not self.require(5, remedies and len(tried) < 2, f"not healthy after {tried}: {summary(status)}"):
+                return
+            command, name = remedies[0]
+            tried.add(remedies[0])
+            self.site.obey(command, self.site.cluster.nodes.get(name, self.primary))
+
+    def at_end(self):
+        """The clients have stopped."""
+        self.require(1, overlap(self.clients.rows) == 0, "two nodes acknowledged at once")
+        for node in self.site.cluster:
+            self.check_repeats(node)
+        # Servers that are down have violated rule 5 already.
+        primary = self.site.cluster.primary()
+        for node in self.site.cluster if primary else []:
+            wait(lambda: not self.defect(node, primary), 10, pause=1)
+            defect = self.defect(node, primary)
+            is_excused = node in self.struck and str(defect).startswith("unreadable")
+            self.require(1, not defect or is_excused, f"{node.name}: {defect}")
+
+    def defect(self, node, primary):
+        try:
+            lost = [row for row in self.clients.lost(node) if not self.was_discarded(row)]
+            if lost:
+                return f"{len(lost)} acknowledged rows are missing"
+            if primary not in self.struck and self.clients.kept(node) != self.clients.kept(primary):
+                return "its rows differ from the primary's"
+            for table in ("sales", "ledger"):
+                node.sql(f"SELECT bt_index_check('{table}_pkey', true)")
+                if found := node.sql(f"SELECT msg FROM verify_heapam('{table}')"):
+                    return f"unreadable: {found[0]}"
+            return node.value("SELECT count(*) FROM ledger") != 2000 and "unreadable: old rows are missing"
+        except SQL_ERRORS as error:
+            return f"unreadable: {error}".strip()
+
+    def was_discarded(self, row):
+        restored_to = self.site.restored_to
+        return restored_to and row.acknowledged > restored_to and row.timeline < self.clients.rows[-1].timeline
+
+    def check_repeats(self, node):
+        times = collections.defaultdict(list)
+        for at, text in timed_lines(node, self.began):
+            times[re.sub(r"(?<!\bp)\d+", "0", text)].append(at)
+        for text, moments in times.items():
+            if any(last - first < REPEAT_WINDOW for first, last in zip(moments, moments[MOST_REPEATS:])):
+                return self.require(4, False, f"{node.name} logged {len(moments)} times: {text[:200]}")
