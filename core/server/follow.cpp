@@ -124,8 +124,14 @@ class Follow {
         const auto is_stale = co_await local_.ask(std::move(sql));
         if (!is_stale || is_stale->single() != "t") co_return;
 
-        sql = "SELECT pg_terminate_backend(" + quoted(holder->rows[0].at(0)) + ")";
-        (void)co_await primary_.ask(std::move(sql));
+        // On a full socket the first signal only makes it wait to send its error message; the next one ends it.
+        sql = "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE active_pid = " +
+              quoted(holder->rows[0].at(0));
+        for (int signals = 0; signals < 20; ++signals) {
+            const auto signalled = co_await primary_.ask(sql);
+            if (!signalled || signalled->rows.empty()) co_return;
+            co_await pause_for(look_interval);
+        }
     }
 
     Detail provide_free_slot() {

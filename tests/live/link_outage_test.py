@@ -42,6 +42,25 @@ class LinkOutage(Scenario):
         self.cluster.power_on(lost)
         self.assert_nothing_lost()
 
+    def test_a_walsender_on_a_full_socket_gives_up_its_slot(self):
+        returning, lost = (node for node in self.cluster if node is not self.primary)
+        self.primary.sql("ALTER SYSTEM SET wal_sender_timeout = 0")
+        self.primary.sql("SELECT pg_reload_conf()")
+        port = self.primary.value(f"SELECT client_port FROM pg_stat_replication WHERE client_addr = '{returning.host}'")
+        self.cluster.network.drop_port(returning.number, port)
+        self.cluster.cut(returning)
+        self.primary.sql("SELECT pg_logical_emit_message(true, 'filler', repeat('x', 10000000))", 30)
+        time.sleep(30)
+        self.cluster.mend(returning)
+        time.sleep(3)
+
+        lost_at = time.monotonic()
+        self.cluster.power_off(lost)
+        self.clients.wait_rows(node=self.primary)
+        print(f"writes stopped for {self.clients.outage(lost_at):.1f} s")
+        self.cluster.power_on(lost)
+        self.assert_nothing_lost()
+
     def test_repeated_stalls_stop_causing_failovers(self):
         timeline = self.primary.timeline()
         for _ in range(5):
