@@ -4,6 +4,7 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include <bit>
 #include <nlohmann/json.hpp>
 
 #include "model/instance_hint.hpp"
@@ -82,8 +83,18 @@ Log::~Log() {
     spdlog::shutdown();
 }
 
+bool Log::is_too_frequent(std::string_view text) {
+    const std::lock_guard lock{mutex_};
+    const auto now = clock_.now();
+    std::erase_if(repeats_, [&](const auto& entry) { return now > entry.second.last_at + 5s; });
+
+    auto& repeats = repeats_[std::string{text}];
+    repeats = {now, repeats.count + 1};
+    return repeats.count > 4 && !std::has_single_bit(repeats.count);
+}
+
 void Log::say(Level level, std::string_view event, std::string_view text, const Facts& facts) {
-    if (level < least_) return;
+    if (level < least_ || ((level >= Level::warning || facts.empty()) && is_too_frequent(text))) return;
     const auto time = stamp(clock_.wall());
     const auto message = hint_for_instance(std::string{text}, instance_);
     auto shown = facts;

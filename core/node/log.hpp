@@ -1,7 +1,9 @@
 #pragma once
 // One line a change on standard error: for people, or as JSON with stable keys. Never waits for the reader: when the
 // pipe is full, the oldest lines are dropped.
+#include <map>
 #include <memory>
+#include <mutex>
 
 #include "config/config.hpp"
 #include "model/facts.hpp"
@@ -20,10 +22,19 @@ class Log {
     Log(config::LogFormat format, int verbosity, const Clock& clock, std::string instance = {});
     ~Log();  // what was said is written first
 
-    // `event` is the stable key of what happened ("decision", "operation", ...), `text` the sentence.
+    // `event` is the stable key of what happened ("decision", "operation", ...), `text` the sentence. A warning or an
+    // error that keeps recurring is written less and less often.
     void say(Level level, std::string_view event, std::string_view text, const Facts& facts = {});
 
   private:
+    struct Repeats {
+        BootTime last_at;
+        unsigned count = 0;
+    };
+    bool is_too_frequent(std::string_view text);
+
+    std::mutex mutex_;
+    std::map<std::string, Repeats> repeats_;  // by text
     config::LogFormat format_;
     Level least_;
     const Clock& clock_;
