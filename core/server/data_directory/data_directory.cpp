@@ -11,6 +11,7 @@
 #include "server/data_directory/own_files.hpp"
 #include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/runtime_files.hpp"
+#include "server/data_directory/structure.hpp"
 #include "server/data_directory/used_places.hpp"
 
 namespace pgcm::server {
@@ -117,6 +118,7 @@ Result<void> prepare_start(const ServerFiles& place) {
         return fail(place.data_dir + " is not a PostgreSQL data directory",
                     "check postgres.data_dir: pgcm config show");
     if (auto prepared = prepare_runtime_files(place); !prepared) return prepared;
+    if (auto made = recreate_scratch_directories(place.data_dir); !made) return made;
     remove_empty_lost_and_found(place.data_dir);
     if (const auto standby = exists(place.data_dir + "/standby.signal"); standby && *standby)
         if (auto raised = set_parameters(place.data_dir, limits_to_raise(place)); !raised) return raised;
