@@ -9,6 +9,7 @@
 #include "failover/maintenance.hpp"
 #include "failover/manual_checks.hpp"
 #include "node/pooler/pause.hpp"
+#include "server/databases.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -60,10 +61,14 @@ Result<void> check_switchover(const operation::BlockingCluster& cluster, const s
     return switch_over(cluster.config(), {.to = to, .dry_run = true}).map([](const CommandResult&) {});
 }
 
-operation::PlannedStep switchover_step(const NodeName& from, const std::optional<NodeName>& to) {
-    return {operation::PlannedStepKind::switchover,
-            fmt::format("switch over from {} to {}", from.str(), to ? to->str() : "the best standby"), from,
-            to.value_or(NodeName{}).str()};
+operation::PlannedStep switchover_step(operation::BlockingCluster& cluster, const NodeName& from,
+                                       const std::optional<NodeName>& to) {
+    auto what = fmt::format("switch over from {} to {}", from.str(), to ? to->str() : "the best standby");
+    const auto& config = cluster.config();
+    const auto databases =
+        cluster.run(server::databases_with_unlogged_tables(config.reach(*config.find(from)), cluster.resolver()));
+    if (!databases.empty()) what += ", which empties the unlogged tables in " + databases;
+    return {operation::PlannedStepKind::switchover, what, from, to.value_or(NodeName{}).str()};
 }
 
 // A node in maintenance that is down is left out.
@@ -118,7 +123,8 @@ Result<operation::PlannedOperation> plan_rolling_restart(operation::BlockingClus
         if (node == *primary) {
             if (auto usable = check_poolers(cluster); !usable) return fail(usable.error());
             step.what = "restart the primary " + node.str();
-            if (!goes_first && failover::switchover_target(view, State{}, policy)) step = switchover_step(node, {});
+            if (!goes_first && failover::switchover_target(view, State{}, policy))
+                step = switchover_step(cluster, node, {});
         }
         if (!pending->reasons.empty()) step.what += " (" + pending->reasons + ")";
         operation.steps.insert(goes_first ? operation.steps.begin() : operation.steps.end(), std::move(step));
@@ -135,7 +141,7 @@ Result<operation::PlannedOperation> plan_scheduled_switchover(operation::Blockin
     auto operation = operation::new_operation(operation::OperationKind::switchover,
                                               to ? "switchover to " + to->str() : "switchover");
     operation.not_before = at;
-    operation.steps.push_back(switchover_step(*primary, to));
+    operation.steps.push_back(switchover_step(cluster, *primary, to));
     return operation;
 }
 
@@ -154,7 +160,7 @@ Result<operation::PlannedOperation> plan_maintenance(operation::BlockingCluster&
 
     if (node == *primary) {
         if (auto possible = check_switchover(cluster, {}); !possible) return fail(possible.error());
-        operation.steps.push_back(switchover_step(node, {}));
+        operation.steps.push_back(switchover_step(cluster, node, {}));
     }
     operation.steps.push_back({operation::PlannedStepKind::maintenance,
                                "exclude " + node.str() + " from elections, synchronous commits and readers", node,

@@ -1,0 +1,17 @@
+#pragma once
+// What only a login to each database shows.
+#include "server/server_connection.hpp"
+
+namespace pgcm::server {
+
+struct Database {
+    std::string name, oid;
+    bool admits_us = false;
+};
+// Without pgcm's own, and without templates: a session there would delay CREATE DATABASE.
+asio::awaitable<Result<std::vector<Database>>> site_databases(ServerConnection& server);
+
+// Those that have unlogged tables, separated by commas. It leaves out what it cannot ask in a few seconds.
+asio::awaitable<std::string> databases_with_unlogged_tables(postgres::Conninfo primary, postgres::Resolver& resolver);
+
+}  // namespace pgcm::server
