@@ -9,7 +9,7 @@ namespace {
 
 struct SwitchoverArguments {
     std::optional<std::string> to, at;
-    bool cancels = false;
+    bool cancels = false, force = false;
     ChangeOptions flags;
 };
 
@@ -53,6 +53,7 @@ Result<int> switch_over(const SwitchoverArguments& arguments, const Options& opt
     if (auto locked = flags.lock_cluster(*config, "switchover"); !locked) return fail(locked.error());
     switchover.lasts = *lasts;
     switchover.dry_run = flags.dry_run;
+    switchover.force = arguments.force;
     switchover.progress = progress(options);
     switchover.agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
     return tell(commands::switch_over(*config, switchover), options);
@@ -67,6 +68,9 @@ Command add_switchover(CLI::App& app, Options& options) {
                    ->type_name("NODE");
     auto* at = command->add_option("--at", arguments->at, "Schedule it, e.g. 02:00 (UTC) or 30m")->type_name("TIME");
     command->add_flag("--cancel", arguments->cancels, "Cancel the scheduled switchover")->excludes(to)->excludes(at);
+    command->add_flag("--force", arguments->force, "Accept a node whose collations or extensions differ")
+        ->needs(to)
+        ->excludes(at);
     arguments->flags.add_to(*command, true);
     return {command, [=, &options] { return switch_over(*arguments, options); }};
 }

@@ -93,7 +93,7 @@ _pgcm() {
             promote) flags="--force --why -n --dry-run -y --yes" ;;
             demote) flags="--to --method -n --dry-run -y --yes" ;;
             follow) flags="--to -n --dry-run" ;;
-            switchover) flags="--to --at --cancel -n --dry-run -y --yes" ;;
+            switchover) flags="--to --at --cancel --force -n --dry-run -y --yes" ;;
             maintenance) flags="--why -n --dry-run -y --yes" ;;
             pause) flags="--why --for -n --dry-run -y --yes" ;;
             resume) flags="-n --dry-run" ;;

@@ -158,6 +158,7 @@ complete -c pgcm -n '__pgcm_at demote' -l method -x -a 'auto rewind basebackup p
 complete -c pgcm -n '__pgcm_at switchover' -l to -x -a '(__pgcm_nodes)' -d 'The standby to promote'
 complete -c pgcm -n '__pgcm_at switchover' -l at -x -d 'Schedule it, e.g. 02:00 (UTC) or 30m'
 complete -c pgcm -n '__pgcm_at switchover' -l cancel -d 'Cancel the scheduled switchover'
+complete -c pgcm -n '__pgcm_at switchover' -l force -d 'Accept a node whose libraries differ'
 complete -c pgcm -n '__pgcm_at pause; or __pgcm_at maintenance' -l why -x -d 'Reason, shown by pgcm status'
 complete -c pgcm -n '__pgcm_at pause' -l for -x -d 'End the pause after this time'
 complete -c pgcm -n '__pgcm_at dsn' -l format -x -a 'libpq uri jdbc asyncpg' -d 'Syntax of the connection string'

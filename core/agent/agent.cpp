@@ -12,6 +12,7 @@
 #include "failover/membership/change_checks.hpp"
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
+#include "failover/service.hpp"
 #include "failover/switchover_cascade.hpp"
 #include "failover/sync_record.hpp"
 #include "model/agent_status.hpp"
@@ -29,6 +30,14 @@ void rethrow(const std::exception_ptr& bug) {
     if (bug) std::rethrow_exception(bug);
 }
 
+// Configurations are equal by their values, so theirs does not say which timings are set.
+Policy policy_of(const config::Config& config) {
+    auto policy = config.policy;
+    policy.has_default_sick_after = !config.sources.given.contains("timing.sick_after");
+    policy.has_default_start_timeout = !config.sources.given.contains("timing.primary_start_timeout");
+    return policy;
+}
+
 }  // namespace
 
 Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, const RunOptions& options,
@@ -43,7 +52,7 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
           config_, around_.clock, observer_.resolver(), [this] { return inspect(); },
           [this](int postmaster) { return local_node_->gone(postmaster); }, [this] { return local_node_->try_disk(); }),
       journal_writer_(around_.disk, around_.clock, options_.for_real() ? config_.state_dir : ""),
-      failover_(config_.policy, std::move(remembered), around_.inherited,
+      failover_(policy_of(config_), std::move(remembered), around_.inherited,
                 options_.acts && (options_.once || !options_.dry_run)),
       poster_(io),
       tick_(io),
@@ -108,9 +117,7 @@ bool Agent::local_accepts() const {
 View Agent::look() {
     auto view = observer_.view(action_executor_ ? std::optional(host_.latest()) : std::nullopt);
     const bool stays = action_executor_ && scans_.period > 0ms;  // longer than one turn
-    for (auto* group : {&view.nodes, &view.copies})
-        for (auto& node : *group)
-            if (stays && node.node == config_.local) host_.watch_logins(node, io_.get_executor());
+    if (stays) service_check_.update(view);
     if (view.host) view.host->resumed = resumed_;
     view.operation = under_way_;
     return view;
@@ -136,7 +143,8 @@ std::string Agent::status_message() const {
             message = with_backup_window(std::move(message), *window);
         if (host_checks_ && host_checks_->has_unsynced_files())
             message = failover::with_unsynced_files(std::move(message));
-        message = failover::with_unreachable_witnesses(std::move(message), *last_view_);
+        message = failover::with_failed_logins(std::move(message), *last_view_);
+        message = with_hba_rejections(std::move(message), *last_view_);
         message = failover::with_host_alerts(std::move(message), alerts, *last_view_);
     }
     return failover::with_protocol_version(with_agent_version(std::move(message)));
@@ -182,8 +190,7 @@ failover::Output Agent::step(failover::Learned learned) {
     if (output.turn) publish(*output.turn);
     if (output.turn) poolers_.observe(output.turn->view);
     if (output.turn && virtual_ip_) virtual_ip_->observe(output.turn->view);
-    if (output.turn && node_checker_) node_checker_->observe(output.turn->view, working_ > 0 || output.begin);
-    if (output.turn && archive_tracker_) archive_tracker_->observe(output.turn->view, at_work_ || output.begin);
+    if (output.turn && node_checker_) run_checks(*output.turn, output.begin.has_value());
     if (output.state) write_state(*output.state);
     if (options_.for_real()) {
         observer_.prober().beat(heartbeat());
@@ -198,6 +205,20 @@ failover::Output Agent::step(failover::Learned learned) {
     schedule(output.wake_at);
     if (output.turn) around_.turns.add(around_.clock.now() - began);
     return output;
+}
+
+// Of an agent that acts, and stays for longer than one turn.
+void Agent::run_checks(const failover::Turn& turn, bool begins_action) {
+    const auto& view = turn.view;
+    node_checker_->observe(view, turn.state, working_ > 0 || begins_action);
+    archive_tracker_->observe(view, at_work_ || begins_action);
+    if (config_.server.managed) hba_restorer_.observe(view);
+
+    // A planned stop is over sooner, and must not be slowed down.
+    const bool is_failing = turn.state.failing_since.value_or(view.at) + 1s < view.at;
+    observer_.prober().watch_commits(failover::needs_commit_evidence(turn.state) &&
+                                     (is_failing || turn.state.sick_since));
+    host_.suspect_disk(is_failing || !view.host->message.empty());
 }
 
 std::optional<monitor::Heartbeat> Agent::heartbeat() const {
@@ -222,7 +243,7 @@ void Agent::publish(const failover::Turn& turn) {
     if (has_published_) around_.publisher.publish(std::move(snapshot));
     tell_alive();
     if (auto key = change_key(result); key != told_) {
-        journal_writer_.decided({turn.view, turn.state, config_.policy, 0, turn.decision, turn.cause});
+        journal_writer_.decided({turn.view, turn.state, failover_.policy(), 0, turn.decision, turn.cause});
         tell_changes(result);
         told_ = std::move(key);
     }

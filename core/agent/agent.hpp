@@ -4,6 +4,7 @@
 
 #include "agent/alert_filter.hpp"
 #include "agent/archive_tracker.hpp"
+#include "agent/hba_restorer.hpp"
 #include "agent/hba_updater.hpp"
 #include "agent/host_checks.hpp"
 #include "agent/lease_executor.hpp"
@@ -14,6 +15,7 @@
 #include "agent/virtual_ip/keeper.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
+#include "monitor/service_check.hpp"
 #include "node/hooks.hpp"
 #include "node/journal_writer.hpp"
 #include "node/local_node.hpp"
@@ -63,6 +65,7 @@ class Agent {
     std::string status_message() const;
     std::optional<monitor::Heartbeat> heartbeat() const;
     void publish(const failover::Turn& turn);
+    void run_checks(const failover::Turn& turn, bool begins_action);
     void queue_probe_result(bool changed);
     void write_state(const State& state);
     void tell_alert(const std::string& event, const Alert& alert);
@@ -122,6 +125,8 @@ class Agent {
     node::JournalWriter journal_writer_;
     std::unique_ptr<node::Hooks> hooks_;  // null where none are run
     HbaUpdater hba_updater_{io_.get_executor(), config_, observer_, around_.clock, around_.log, around_.workers};
+    HbaRestorer hba_restorer_{io_.get_executor(), config_, observer_.resolver(), around_.log};
+    monitor::ServiceCheck service_check_{io_.get_executor(), config_, around_.clock, observer_.resolver()};
     node::PoolerKeeper poolers_{io_.get_executor(), config_, around_.clock, around_.log};
 
     failover::Failover failover_;

@@ -4,6 +4,7 @@
 #include "agent/agent.hpp"
 #include "failover/agent_reports.hpp"
 #include "failover/alerts.hpp"
+#include "failover/service.hpp"
 #include "output/units.hpp"
 #include "output/words.hpp"
 
@@ -149,6 +150,16 @@ Alerts Agent::own_alerts() const {
     for (const auto& [name, failure] : failover_.failures())
         add(AlertCode::operation_failed, Severity::warning,
             {{"operation", name}, {"attempts", failure.in_a_row}, {"message", failure.what}});
+    if (!last_view_ || !config_.local) return alerts;
+
+    // A server that starts or stops is only unreachable.
+    const auto& local = *last_view_->local_node();
+    if (const auto fault = failover::service_fault(*last_view_);
+        fault && (local.reach == Reach::accepting || !fault->is_silent))
+        add(AlertCode::not_serving, Severity::warning, {{"message", fault->message}});
+    for (auto& alert : alerts)
+        if (local.role == Role::primary && failover::is_critical_on_primary(alert.code))
+            alert.severity = Severity::critical;
     return alerts;
 }
 

@@ -5,6 +5,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <nlohmann/json.hpp>
 
+#include "agent/hba_restorer.hpp"
 #include "agent/source_addresses.hpp"
 #include "model/json_reader.hpp"
 #include "node/admin/key.hpp"
@@ -215,7 +216,8 @@ std::string HbaUpdater::with_report(std::string status_message) const {
 asio::awaitable<bool> HbaUpdater::apply(node::HbaBlock block) {
     auto hosts = node::member_hosts(config_);
     hosts.insert(new_hosts_.begin(), new_hosts_.end());
-    const auto rewrite = [block, hosts]() -> Result<std::string> {
+    const auto rewrite = [block, hosts, state_dir = config_.state_dir]() -> Result<std::string> {
+        (void)remember_hba_block(block, state_dir);  // state_unwritable tells of a failure
         const auto reload = rewrite_hba_file(block);
         if (!reload) return fail(reload.error());
         return nlohmann::json{{"reload", *reload}, {"peers", resolve_peers(hosts, block.local_node)}}.dump();

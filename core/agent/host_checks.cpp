@@ -4,10 +4,13 @@
 #include <filesystem>
 #include <sstream>
 
+#include "agent/hba_restorer.hpp"
 #include "config/load.hpp"
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
+#include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/data_directory.hpp"
+#include "server/data_directory/structure.hpp"
 #include "server/operation_files.hpp"
 
 namespace pgcm::agent {
@@ -15,11 +18,11 @@ namespace {
 
 constexpr milliseconds host_check_period = 3s;
 
-// New backends of such a server load the libraries of another release, and may fail to.
-bool runs_deleted_binary(const std::string& data_dir) {
+// Empty: none runs.
+std::string program_of_postmaster(const std::string& data_dir) {
     int postmaster = 0;
     std::istringstream{node::read_file(data_dir + "/postmaster.pid").value_or("")} >> postmaster;
-    return program_of(postmaster).ends_with("/postgres (deleted)");
+    return program_of(postmaster);
 }
 
 // The old copy is the way back, and nobody is paged for keeping it a day.
@@ -36,7 +39,18 @@ Alerts check_host(const std::optional<NodeName>& node, const std::string& data_d
         alerts.push_back({AlertCode::upgrade_unfinished, *severity, node, {}});
     if (const auto severity = severity_of_kept_copy(node::restore_kept_marker(state_dir)))
         alerts.push_back({AlertCode::restore_unfinished, *severity, node, {}});
-    if (runs_deleted_binary(data_dir)) alerts.push_back({AlertCode::binary_replaced, Severity::warning, node, {}});
+    if (severity_of_kept_copy(hba_restored_marker(state_dir)) == Severity::notice)
+        alerts.push_back({AlertCode::hba_restored, Severity::notice, node, {}});
+    const auto suspect = server::side_copy_path({data_dir, "", "", ""}, server::suspect_copy);
+    if (const auto severity = severity_of_kept_copy(suspect))
+        alerts.push_back({AlertCode::old_data_kept, *severity, node, {{"message", suspect}}});
+
+    const auto program = program_of_postmaster(data_dir);
+    if (const auto damage = program.empty() ? "" : server::structural_damage(data_dir); !damage.empty())
+        alerts.push_back({AlertCode::start_would_fail, Severity::warning, node, {{"message", damage}}});
+    // New backends of such a server load the libraries of another release, and may fail to.
+    if (program.ends_with("/postgres (deleted)"))
+        alerts.push_back({AlertCode::binary_replaced, Severity::warning, node, {}});
 
     // Each line is "unarchived PATH" or "diverged PATH".
     std::istringstream saved{node::read_file(state_dir + "/saved-wal").value_or("")};

@@ -2,9 +2,12 @@
 
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
+#include <sstream>
 
+#include "agent/library_check.hpp"
 #include "config/subcommands.hpp"
 #include "failover/decide.hpp"
+#include "failover/standby_repair.hpp"
 #include "node/child_call.hpp"
 #include "preflight/checkup.hpp"
 #include "preflight/findings.hpp"
@@ -21,6 +24,7 @@ constexpr milliseconds check_period = 30s, recheck_period = 5s;
 // A test start costs as much processor time as the agent needs in half a minute. A reload of the server causes one too.
 constexpr milliseconds host_audit_period = 5min, host_recheck_period = 15s;
 constexpr milliseconds log_check_period = 2s;
+constexpr milliseconds library_check_delay = 300ms, library_check_period = 60s;
 
 // The view has alerts of its own for these.
 bool is_visible_to_probes(FindingCode code) {
@@ -69,19 +73,26 @@ NodeChecker::NodeChecker(asio::any_io_executor executor, const config::Config& c
       data_(data),
       steady_since_(clock.now()) {}
 
-void NodeChecker::observe(const View& view, bool is_operation_running) {
+void NodeChecker::observe(const View& view, const State& state, bool is_operation_running) {
     const auto reach = view.local_node()->reach;
     const bool is_up = reach == Reach::accepting;
     if (!is_up) down_at_ = view.at;
     if (!is_up || is_operation_running || primaries(view, cluster_system(view)).size() != 1) steady_since_ = view.at;
     // A standby may accept connections for a moment before its replay fails again.
     if (view.at >= down_at_ + steady_period) exit_error_.clear();
+    if (!failover::is_beyond_restart(state)) replay_error_.reset();
     if (running_ || stopped_) return;
 
     if (reach == Reach::refused && view.at >= log_due_at_) return start(find_exit_error());
+    if (failover::is_beyond_restart(state) && !replay_error_) return start(find_replay_error());
+
+    // A restart loads new libraries, and a switchover may follow at once.
+    const auto loaded = observer_.prober().configuration_time(*config_.local);
+    if (view.at < steady_since_ + library_check_delay) return;
+    if (std::exchange(libraries_checked_for_, loaded) != loaded || view.at >= libraries_due_at_)
+        return start(compare_libraries());
     if (view.at < steady_since_ + steady_period) return;
 
-    const auto loaded = observer_.prober().configuration_time(*config_.local);
     const bool was_reloaded = std::exchange(configuration_time_, loaded) != loaded;
     if (was_reloaded) host_.reset();
     if (was_reloaded || view.at >= due_at_) start(check_node(view));
@@ -147,10 +158,36 @@ asio::awaitable<void> NodeChecker::find_exit_error() {
     if (!error.empty()) exit_error_ = std::move(error);
 }
 
+// Unreadable WAL is only a LOG message.
+asio::awaitable<void> NodeChecker::find_replay_error() {
+    const auto tail = co_await data_.log_tail();
+    std::istringstream lines{tail.value_or("")};
+    std::string error;
+    for (std::string line; std::getline(lines, line);) {
+        const auto has = [&](const char* words) { return line.find(words) != std::string::npos; };
+        if ((has("FATAL:") && !has("terminating")) || has(" record ") || has("invalid ")) error = ": " + line;
+    }
+    replay_error_ = "it does not stream, even after a restart" + error;
+}
+
+// It logs in to each database, so many of them are checked less often.
+asio::awaitable<void> NodeChecker::compare_libraries() {
+    const auto began = clock_.now();
+    auto found = co_await check_libraries(config_, observer_.resolver());
+    if (found) library_difference_ = std::move(*found);
+    const nanoseconds period = found && library_difference_.empty() ? library_check_period : recheck_period;
+    libraries_due_at_ = clock_.now() + std::clamp<nanoseconds>(100 * (clock_.now() - began), period, host_audit_period);
+}
+
 Alerts NodeChecker::alerts() const {
     Alerts alerts;
     if (!exit_error_.empty())
         alerts.push_back({AlertCode::server_exited, Severity::warning, config_.local, {{"message", exit_error_}}});
+    if (replay_error_)
+        alerts.push_back({AlertCode::not_serving, Severity::warning, config_.local, {{"message", *replay_error_}}});
+    if (!library_difference_.empty())
+        alerts.push_back(
+            {AlertCode::libraries_differ, Severity::warning, config_.local, {{"message", library_difference_}}});
 
     // One for each code, as the status message has.
     for (const auto* group : {&of_node_, &of_files_})

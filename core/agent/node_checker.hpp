@@ -5,6 +5,7 @@
 
 #include "model/finding.hpp"
 #include "model/server_audit.hpp"
+#include "model/state.hpp"
 #include "monitor/observer.hpp"
 #include "server/data_directory/data_directory_child.hpp"
 
@@ -17,7 +18,7 @@ class NodeChecker {
                 monitor::Observer& observer, server::DataDirectory& data);
 
     // To be called with each view. Begins a check if one is due, and returns at once.
-    void observe(const View& view, bool is_operation_running);
+    void observe(const View& view, const State& state, bool is_operation_running);
     void stop();
     Alerts alerts() const;
 
@@ -26,6 +27,8 @@ class NodeChecker {
     boost::asio::awaitable<void> check_node(View view);
     boost::asio::awaitable<void> check_files();
     boost::asio::awaitable<void> find_exit_error();
+    boost::asio::awaitable<void> compare_libraries();
+    boost::asio::awaitable<void> find_replay_error();
 
     boost::asio::any_io_executor executor_;
     const config::Config& config_;
@@ -40,7 +43,10 @@ class NodeChecker {
     std::optional<HostAudit> host_;
     CheckResults suspected_;  // by the last check
     Alerts of_node_, of_files_;
+    std::optional<std::string> replay_error_;  // of a standby that a restart has not cured
     std::string exit_error_;
+    std::string library_difference_, libraries_checked_for_;  // the latter is a configuration time
+    BootTime libraries_due_at_{};
 };
 
 }  // namespace pgcm::agent

@@ -43,6 +43,7 @@ struct SwitchoverOptions {
     bool dry_run = false;
     Progress progress{};  // may be empty
     Agree agree{};        // may be empty
+    bool force = false;   // also to a node whose libraries differ
 };
 
 // On any node's host: writes the request on the primary, and watches until the old primary streams from the new one.

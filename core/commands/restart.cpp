@@ -131,12 +131,16 @@ asio::awaitable<Result<void>> restart_server(const config::Config& config, postg
     if (!ready) co_return ready;
 
     co_await wait_for_alerts_to_clear(config, cluster_before);
-    const auto reverted = co_await server::settings_taken_back(target, *pending);
+    co_return co_await verify_new_settings(target, *pending);
+}
+
+asio::awaitable<Result<void>> verify_new_settings(server::ServerConnection& restarted, server::Parameters before) {
+    const auto reverted = co_await server::settings_taken_back(restarted, std::move(before));
     if (!reverted) co_return fail(reverted.error());
     if (reverted->empty()) co_return Result<void>{};
-    co_return fail(
-        fmt::format("{} did not start with the new value of {}, and runs with the previous one", node.str(), *reverted),
-        hint);
+    co_return fail(fmt::format("{} did not start with the new value of {}, and runs with the previous one",
+                               restarted.called(), *reverted),
+                   "on " + restarted.called() + ": journalctl -u pgcm-watch");
 }
 
 asio::awaitable<Result<void>> wait_for_replication(const config::Config& config, const View& before) {

@@ -1,6 +1,7 @@
 #pragma once
 // The checks around restart_server() in a rolling restart.
 #include "commands/commands.hpp"
+#include "server/alter_system.hpp"
 
 namespace pgcm::commands {
 
@@ -13,5 +14,9 @@ Result<NodeName> primary_for_restart(const View& view, const NodeName& node);
 
 // Waits until as many standbys stream as in `before`. Error: timeout.
 asio::awaitable<Result<void>> wait_for_replication(const config::Config& config, const View& before);
+
+// Error: it did not start, so its agent has put back the values that were pending a restart `before`.
+boost::asio::awaitable<Result<void>> verify_new_settings(server::ServerConnection& restarted,
+                                                         server::Parameters before);
 
 }  // namespace pgcm::commands

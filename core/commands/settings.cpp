@@ -400,10 +400,10 @@ class SettingsCommand {
             plan_rolling_restart(cluster, true).and_then([&](const operation::PlannedOperation& operation) {
                 return operation::run_operation(cluster, operation, {request_.progress, 0ms, cancels_on_signal});
             });
+        if (!done || !done->steps.empty())
+            for (auto& [name, node] : nodes_) node.disconnect();
         if (!done) return fail(done.error());
         std::ranges::copy(done->report().steps, std::back_inserter(steps));
-        if (!done->steps.empty())
-            for (auto& [name, node] : nodes_) node.disconnect();
         return request_.lock_again ? request_.lock_again() : Result<void>{};
     }
 

@@ -6,6 +6,7 @@
 #include "commands/cluster_wait.hpp"
 #include "commands/commands.hpp"
 #include "failover/alerts.hpp"
+#include "failover/libraries.hpp"
 #include "failover/manual_checks.hpp"
 #include "model/sync_set.hpp"
 #include "monitor/observer.hpp"
@@ -18,6 +19,7 @@
 #include "output/units.hpp"
 #include "output/words.hpp"
 #include "postgres/role_settings.hpp"
+#include "server/databases.hpp"
 #include "server/prepare_switchover.hpp"
 #include "server/server_connection.hpp"
 
@@ -42,6 +44,7 @@ class SwitchoverCommand {
         if (auto chosen = choose(); !chosen) co_return fail(chosen.error());
         if (auto usable = co_await node::check_poolers(config_); !usable) co_return fail(usable.error());
         note_manual_work();
+        co_await note_unlogged_tables();
         if (options_.agree && !options_.dry_run)
             if (auto agreed = options_.agree(plan()); !agreed) co_return fail(agreed.error());
         if (options_.dry_run) {
@@ -92,6 +95,16 @@ class SwitchoverCommand {
         }
     }
 
+    asio::awaitable<void> note_unlogged_tables() {
+        auto primary = config_.reach(*config_.find(from_));
+        const auto databases =
+            co_await server::databases_with_unlogged_tables(std::move(primary), observer_.resolver());
+        if (databases.empty()) co_return;
+        answer_.report.steps.push_back(server::step_of("unlogged", "keep the rows of unlogged tables",
+                                                       StepState::skipped,
+                                                       "a switchover empties the unlogged tables in " + databases));
+    }
+
     // No other target would help against these.
     bool concerns_cluster(const Reason& reason) const { return !reason.node || reason.node == from_; }
 
@@ -99,10 +112,22 @@ class SwitchoverCommand {
     tl::unexpected<Error> refusal(const std::string& what, Reasons reasons) const {
         std::stable_partition(reasons.begin(), reasons.end(),
                               [this](const Reason& reason) { return concerns_cluster(reason); });
+        if (reasons.front().rule == Rule::libraries_differ)
+            return fail(ErrorCode::refused, what + ": " + operation::told(reasons.front()),
+                        "see `pgcm status`; to switch anyway, add --to NODE --force, and REINDEX before clients write");
         const Reasons others{reasons.begin() + 1, reasons.end()};
         return fail(
             ErrorCode::refused, what + ": " + operation::told(reasons.front()),
             "resolve this first; see `pgcm status`" + (others.empty() ? "" : ". Also: " + operation::told(others)));
+    }
+
+    Reasons obstacles(const State& state, const NodeName& to) const {
+        const auto& view = answer_.view;
+        auto against = failover::against_switchover(view, state, config_.policy, to);
+        if (against.empty() && !options_.force &&
+            failover::needs_forced_switchover(*view.find(to), *view.find(from_), view))
+            against.push_back({Rule::libraries_differ, to, {}});
+        return against;
     }
 
     // What concerns the cluster, and the first obstacle of each standby. One that accepts connections is nearer to
@@ -112,7 +137,7 @@ class SwitchoverCommand {
         Reasons reasons;
         for (const auto& node : answer_.view.nodes) {
             if (node.node == from_) continue;
-            for (const auto& reason : failover::against_switchover(answer_.view, state, config_.policy, node.node)) {
+            for (const auto& reason : obstacles(state, node.node)) {
                 const auto is_known = [&](const Reason& known) {
                     return known.node == reason.node && (known.rule == reason.rule || !concerns_cluster(reason));
                 };
@@ -136,7 +161,7 @@ class SwitchoverCommand {
         if (!to) return no_target(state);
         to_ = *to;
         answer_.action = "switchover to " + to_.str();
-        const auto against = failover::against_switchover(view, state, config_.policy, to_);
+        const auto against = obstacles(state, to_);
         if (to_ == from_)
             return fail(ErrorCode::refused, answer_.action + ": " + operation::told(against),
                         "name a standby with --to NODE");

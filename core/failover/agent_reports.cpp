@@ -5,24 +5,25 @@
 #include <algorithm>
 #include <array>
 
+#include "failover/service.hpp"
 #include "model/agent_status.hpp"
 
 namespace pgcm::failover {
 namespace {
 
 // In the order in which their messages get the space that is left.
-constexpr std::array host_alerts{AlertCode::server_exited,       AlertCode::start_would_fail,
-                                 AlertCode::operation_failed,    AlertCode::configuration_rejected,
-                                 AlertCode::replication_refused, AlertCode::check_failed,
-                                 AlertCode::certificate_expires, AlertCode::upgrade_unfinished,
-                                 AlertCode::hook_vetoed,         AlertCode::pooler_failed,
-                                 AlertCode::state_unwritable,    AlertCode::guard_missing,
-                                 AlertCode::disk_full,           AlertCode::binary_replaced,
-                                 AlertCode::wal_unarchived,      AlertCode::wal_diverged,
-                                 AlertCode::virtual_ip_failed,   AlertCode::archive_gap,
-                                 AlertCode::backup_failed,       AlertCode::restore_unfinished};
+constexpr std::array host_alerts{
+    AlertCode::not_serving,         AlertCode::libraries_differ, AlertCode::server_exited,
+    AlertCode::start_would_fail,    AlertCode::operation_failed, AlertCode::configuration_rejected,
+    AlertCode::replication_refused, AlertCode::check_failed,     AlertCode::certificate_expires,
+    AlertCode::upgrade_unfinished,  AlertCode::hook_vetoed,      AlertCode::pooler_failed,
+    AlertCode::state_unwritable,    AlertCode::guard_missing,    AlertCode::disk_full,
+    AlertCode::binary_replaced,     AlertCode::wal_unarchived,   AlertCode::wal_diverged,
+    AlertCode::virtual_ip_failed,   AlertCode::archive_gap,      AlertCode::backup_failed,
+    AlertCode::restore_unfinished,  AlertCode::hba_restored,     AlertCode::old_data_kept};
 
 constexpr std::string_view witnesses_key = "no_login";
+constexpr std::string_view locked_out_key = "locked_out";
 constexpr std::string_view unsynced_files_key = "unsynced_files";
 // A message that does not fit is lost as a whole, and with it the agent's promises. This covers the comment around it,
 // the server's terminator, and the items that follow.
@@ -84,6 +85,7 @@ bool expects_agents(const View& view, const Policy& policy) {
 
 bool is_logged_in(const Observation& node, const Observation& voter, const View& view) {
     if (voter.reach != Reach::accepting) return false;
+    if (voter.node == node.node && !status_value(all_messages(node, view), locked_out_key).empty()) return false;
 
     const auto witness = std::ranges::find(view.witnesses, voter.node, &Observation::node);
     if (witness != view.witnesses.end()) {
@@ -95,13 +97,14 @@ bool is_logged_in(const Observation& node, const Observation& voter, const View&
 }
 
 // Witnesses show no sessions. They are listed by their position, because etcd may have many votes.
-std::string with_unreachable_witnesses(std::string message, const View& view) {
+std::string with_failed_logins(std::string message, const View& view) {
     std::string list;
     for (std::size_t i = 0; i < view.witnesses.size(); ++i) {
         const auto reach = view.witnesses[i].reach;
         if (reach != Reach::accepting && reach != Reach::unknown)
             list += fmt::format("{}{}", list.empty() ? "" : ",", i);
     }
+    if (is_agent_locked_out(view)) message = with_status_value(std::move(message), locked_out_key, "1");
     return with_status_value(std::move(message), witnesses_key, list);
 }
 
@@ -138,6 +141,10 @@ std::string with_host_alerts(std::string message, const Alerts& alerts, const Vi
 
 bool is_host_alert(AlertCode code) {
     return std::ranges::count(host_alerts, code) > 0;
+}
+
+bool is_critical_on_primary(AlertCode code) {
+    return code == AlertCode::not_serving || code == AlertCode::libraries_differ;
 }
 
 Alerts host_alerts_of(const Observation& node, const View& view) {

@@ -13,7 +13,7 @@ bool expects_agents(const View& view, const Policy& policy);
 bool is_logged_in(const Observation& node, const Observation& voter, const View& view);
 
 // Each appends to an agent's status message; older agents ignore that.
-std::string with_unreachable_witnesses(std::string message, const View& view);
+std::string with_failed_logins(std::string message, const View& view);
 // The local server has written files with fsync off, which the agent has not synced since.
 std::string with_unsynced_files(std::string message);
 // The alerts' messages are cut to what the servers of the view can show.
@@ -23,6 +23,7 @@ std::string with_host_alerts(std::string message, const Alerts& alerts, const Vi
 std::vector<WeakDurability> weak_durability_of(const Observation& node, const View& view);
 
 bool is_host_alert(AlertCode code);
+bool is_critical_on_primary(AlertCode code);
 // Those in the status message of that node's agent.
 Alerts host_alerts_of(const Observation& node, const View& view);
 

@@ -57,6 +57,7 @@ AlertCode alert_of(Sickness sick) {
         case Sickness::answers_late: return AlertCode::answers_late;
         case Sickness::packets_lost: return AlertCode::packets_lost;
         case Sickness::gave_way: return AlertCode::gave_way;
+        case Sickness::not_serving:
         case Sickness::none:
         case Sickness::no_login: break;
     }
@@ -226,7 +227,16 @@ class Assessment {
         }
     }
 
+    void wraparound(const Observation& node, const Wraparound& found) {
+        constexpr std::int64_t stop_age = (1LL << 31) - 1 - 3'000'000, few = 100'000'000;
+        const auto left = std::max<std::int64_t>(stop_age - found.age, 0);
+        Facts facts{{"database", found.database}, {"counter", found.counter}, {"left", left}};
+        if (!found.holder.empty()) facts.push_back({"holder", found.holder});
+        raise(AlertCode::wraparound, left < few ? Severity::critical : Severity::warning, node.node, std::move(facts));
+    }
+
     void inventory(const Observation& node) {
+        if (node.inventory->wraparound && node.role == Role::primary) wraparound(node, *node.inventory->wraparound);
         for (const auto& slot : node.inventory->slots.value_or(std::vector<Slot>{})) {
             if (is_current_slot_copy(slot, node, view_, policy_, limits_.retained_bytes)) continue;
             if (slot.wal_status == "lost")
@@ -320,6 +330,7 @@ class Assessment {
         for (const auto& node : policy_.nodes) {
             const auto word = word_of(node.name, view_, policy_);
             if (!word || word->sick == Sickness::none) continue;
+            if (word->sick == Sickness::not_serving) continue;  // the agent reports that with the error
             const auto code = alert_of(word->sick);
             const bool known = std::ranges::any_of(
                 alerts_, [&](const Alert& alert) { return alert.code == code && alert.node == node.name; });

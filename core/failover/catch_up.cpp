@@ -5,6 +5,7 @@
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
+#include "failover/libraries.hpp"
 #include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
 
@@ -21,7 +22,9 @@ const Observation* unpromotable_ahead(const DecisionContext& context, std::optio
     const Observation* ahead = &local;
     for (const auto& node : view.nodes) {
         const bool same_history = node.timeline == local.timeline && term_of(node) == own_term;
-        if (is_unpromotable_standby(node, policy) && same_history && position(node) > position(*ahead)) ahead = &node;
+        const bool yields = accepts_as(Role::standby, node) && yields_to_sound_standby(node, view, state, policy);
+        if ((yields || is_unpromotable_standby(node, policy)) && same_history && position(node) > position(*ahead))
+            ahead = &node;
     }
     return ahead == &local ? nullptr : ahead;
 }
@@ -100,8 +103,10 @@ bool follows_unpromotable(const DecisionContext& context) {
 
 bool catch_up_before_asking(DecisionContext& context, const Progress& own) {
     // A clone has only what its source has replayed, and this node may have acknowledged all of its own WAL.
-    if (const auto* ahead = unpromotable_ahead(context, own.term))
-        return ahead->replayed >= own.lsn ? decide_to_join_history(context, *ahead) : decide_to_follow(context, *ahead);
+    if (const auto* ahead = unpromotable_ahead(context, own.term)) {
+        const bool may_clone = ahead->replayed >= own.lsn && is_unpromotable_standby(*ahead, context.policy);
+        return may_clone ? decide_to_join_history(context, *ahead) : decide_to_follow(context, *ahead);
+    }
 
     const auto* source = latest_source(context);
     if (source == nullptr || term_of(*source) <= own.term) return false;

@@ -191,7 +191,8 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
     }
     if (auto pause = paused(view, state))
         decide_paused(context, std::move(*pause));
-    else if (stop_stuck_server(context) || answers_rebuild(context))
+    else if (stop_stuck_server(context) || answers_rebuild(context) || remedy_failing_primary(context) ||
+             repair_failing_standby(context))
         context.look_again(view.at + policy.scan_period);
     else if (local->reach != Reach::accepting)
         decide_down(context);

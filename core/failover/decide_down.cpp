@@ -6,8 +6,8 @@
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/service.hpp"
 #include "failover/sickness.hpp"
-#include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 
 namespace pgcm::failover {
@@ -44,15 +44,21 @@ bool ends_shutdown(DecisionContext& context) {
 // A start has not cured its logins, so its files are damaged. It may run and stream for ever, but it has no vote.
 bool rejoins_damaged_standby(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    const bool fails_since_start =
-        is_system_error(local.sqlstate) && state.local_started_at && local.asked_at > *state.local_started_at;
+    const bool fails_since_start = !local.sqlstate.empty() && is_server_fault(local.sqlstate, local.message) &&
+                                   state.local_started_at && local.asked_at > *state.local_started_at;
     const bool is_standby = view.host && view.host->directory_role == DataDirectoryRole::standby;
     const auto* primary = leader(context);
     if (!policy.managed || !fails_since_start || !is_standby || primary == nullptr) return false;
+    if (!may_replace_data(context, *primary)) return false;
 
     context.say(Rule::logins_fail, local.node, {{"sqlstate", local.sqlstate}, {"message", local.message}});
     context.act(ActionKind::rejoin, primary->node);
     return true;
+}
+
+bool has_foreign_data(const DecisionContext& context) {
+    const auto &ours = context.state.system_identifier, &found = context.view.host->system_identifier;
+    return ours && found && *found != *ours;
 }
 
 // What keeps the agent from touching the server at all; false when nothing does.
@@ -73,8 +79,7 @@ bool must_not_touch(DecisionContext& context) {
     if (broken) return false;
     if (view.host->directory_role == DataDirectoryRole::empty)
         return context.say(Rule::data_directory_missing, local.node), true;
-    if (state.system_identifier && view.host->system_identifier &&
-        *view.host->system_identifier != *state.system_identifier)
+    if (has_foreign_data(context))
         return context.say(Rule::system_differs, local.node,
                            system_facts(*view.host->system_identifier, *state.system_identifier)),
                true;
@@ -214,12 +219,15 @@ void lets_lease_go(DecisionContext& context) {
     const bool stopped =
         view.host && view.host->process == Process::stopped && view.host->looked_at >= context.down_since();
     if (!context.under_lease() || !stopped) return;
-    // So is a server whose disk hangs.
-    const bool gone =
-        view.host->rewinding || view.host->directory_role == DataDirectoryRole::empty || view.host->disk_stalled;
-    const bool starts = policy.managed && view.host->directory_role == DataDirectoryRole::primary;
-    if (!gone && (starts || view.at < context.down_since() + policy.primary_start_timeout)) return;
-    const nanoseconds patience = gone ? 0ms : policy.primary_start_timeout;
+    const auto role = view.host->directory_role;
+    const bool is_unreadable = role == DataDirectoryRole::unknown;
+    // So is a server whose disk hangs or fails.
+    const bool gone = view.host->rewinding || role == DataDirectoryRole::empty || view.host->disk_stalled ||
+                      (is_unreadable && is_unfit(view, state));
+    const bool starts = policy.managed && role == DataDirectoryRole::primary && !has_foreign_data(context);
+    const auto timeout = policy.managed ? failed_start_timeout(policy) : policy.primary_start_timeout;
+    if (!gone && (starts || view.at < context.down_since() + timeout)) return;
+    const nanoseconds patience = gone ? 0ms : timeout;
     if (!hands_lease_over(context, patience)) wish(context, LeaseWishKind::none);
 }
 
@@ -232,7 +240,9 @@ void wait_as_standby(DecisionContext& context) {
 void start_under_lease(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const bool restarts = restarts_after_crash(view, state, policy) && !is_unfit(view, state);
-    const nanoseconds patience = restarts ? policy.primary_start_timeout : 0ms;
+    const bool start_has_failed = state.not_before.contains(std::string(name_of(ActionKind::start)));
+    const auto timeout = start_has_failed ? failed_start_timeout(policy) : policy.primary_start_timeout;
+    const nanoseconds patience = restarts ? timeout : 0ms;
     if (hands_lease_over(context, patience)) return;
     // One failed probe does not prove that nobody can take over. Behind a lossy link no number of them does, so there
     // the votes are released for an election.
@@ -327,7 +337,7 @@ void decide_down(DecisionContext& context) {
     if (was_primary) return start_former_primary(context);
     // Each time it listened, and ended before it let anybody in: its WAL does not fit the history that it was given.
     constexpr int enough_starts = 3;
-    if (state.starts_in_vain >= enough_starts && primary != nullptr) {
+    if (state.starts_in_vain >= enough_starts && primary != nullptr && may_replace_data(context, *primary)) {
         context.say(Rule::standby_does_not_start, local.node, {{"starts", state.starts_in_vain}});
         return context.act(ActionKind::rejoin, primary->node);
     }

@@ -168,12 +168,10 @@ bool fences_unleased(DecisionContext& context) {
 bool gave_up_on(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const bool hangs = view.host && view.host->disk_stalled;
-    if (is_system_error(local.sqlstate) && state.local_started_at) return true;  // a restart has not helped
-
     const bool opens = local.sqlstate != cannot_connect_now && local.sqlstate != waits_for_clients;
     const bool alive = local.reach == Reach::rejecting && opens && !hangs;
     if (local.reach == Reach::accepting || alive || !state.local_down_since) return false;
-    const auto since = std::max(*state.local_down_since, state.local_started_at.value_or(BootTime{}));
+    const auto since = *std::max({state.local_down_since, state.local_started_at, state.committed_at});
     // What does not even stop, after it gave way, is not waited for.
     const auto patience = state.gave_way && hangs ? 0ms : policy.primary_start_timeout;
     return view.at >= since + patience;
@@ -239,6 +237,10 @@ bool fences(DecisionContext& context) {
     if (!lease.valid_until) return fences_unleased(context);
     const Fact left{"left_ms", to_ms(*lease.valid_until - view.at).count()};
     if (view.at >= fence_time(context)) return fence_for_expiry(context, {left});
+    const bool fails_after_restart = is_system_error(local.sqlstate) && state.local_started_at;
+    if (fails_after_restart && !state.remedies.failover)
+        return fence(context, Rule::not_serving, local.node,
+                     {{"message", local.message}, {"sqlstate", local.sqlstate}});
     if (gave_up_on(context)) return fence(context, Rule::start_timed_out, local.node);
     auto facts = vote_facts(context);
     facts.push_back(left);

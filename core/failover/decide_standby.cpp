@@ -55,7 +55,10 @@ void wait_for_stream(DecisionContext& context, const Observation& primary) {
     // By a promise it was pointed there without a trial.
     constexpr nanoseconds soon_enough = 2s;
     const bool untried = state.promise && state.promise->to == primary.node;
-    if (since < (untried ? soon_enough : policy.follow_check_after)) return;
+    const bool is_urgent = untried || (state.stalled_replay && local.waits_for_wal);
+    const auto timeout = is_urgent ? soon_enough : policy.follow_check_after;
+    // Doubles with each attempt that has changed nothing.
+    if (since < timeout * (1 << std::min(state.follows_in_vain, 4))) return;
     if (lost) {
         if (policy.managed && prepare_repair(context))
             context.act(ActionKind::rejoin, primary.node, std::string(wal_is_missing));

@@ -116,6 +116,14 @@ void abandon_hopeless_rejoin(DecisionContext& context);
 bool stop_stuck_server(DecisionContext& context);
 bool restart_stalled_stream(DecisionContext& context, const Observation& primary);
 
+// The local server has not served for too long (service.cpp).
+std::optional<ServiceFault> overdue_fault(DecisionContext& context);
+// Both return true if they decided on an action.
+bool remedy_failing_primary(DecisionContext& context);
+bool repair_failing_standby(DecisionContext& context);
+// Whether the local standby may be cloned for a fault of unknown cause (standby_repair.cpp).
+bool may_replace_data(const DecisionContext& context, const Observation& primary);
+
 // The local primary has been sick for sick_after, and a standby is healthier (sickness.cpp).
 bool gives_way_as_sick(DecisionContext& context);
 // A sick standby gives the others as much time as a start may take, unless it is the only one that can take over. One

@@ -4,9 +4,11 @@
 
 #include "failover/contact.hpp"
 #include "failover/decide.hpp"
+#include "failover/libraries.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/sickness.hpp"
+#include "failover/standby_repair.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
 
@@ -70,6 +72,10 @@ Reasons hindrances(const Observation& node, const View& view, const State& state
     if (own != nullptr && own->nofailover) against(Rule::nofailover);
     if (const auto system = cluster_system(view, state.system_identifier); other_system(node, system))
         against(Rule::system_differs, system_facts(*node.system_identifier, *system));
+    if (yields_to_sound_standby(node, view, state, policy))
+        against(has_other_libraries(node.node, view) ? Rule::libraries_differ : Rule::not_serving);
+    if (policy.quorum == Quorum::majority && has_unreadable_wal(node, view))
+        against(Rule::replay_stalled, {{"lsn", to_string(*node.replayed)}});
     if (has_no_agent(node, view, state, policy)) against(Rule::agent_missing);
     if (is_passed_over(node, view, state, policy)) against(Rule::lease_out_of_reach);
     const auto reached = position(node);
@@ -249,7 +255,8 @@ Election judge(const View& view, const State& state, const Policy& policy) {
     for (auto& node : favouring.nodes) {
         const auto word = word_of(node.name, view, policy);
         const auto told = word ? word->sick : Sickness::none;
-        if ((node.name == view.local ? sickness(view, state) : told) != Sickness::none)
+        if ((node.name == view.local ? sickness(view, state) : told) != Sickness::none ||
+            has_other_libraries(node.name, view))
             node.priority = std::numeric_limits<int>::min();
         if (asked != nullptr && node.name == asked->to) node.priority = std::numeric_limits<int>::max();
     }

@@ -5,10 +5,14 @@
 #include "failover/promises.hpp"
 #include "failover/repair.hpp"
 #include "failover/rules.hpp"
+#include "failover/service.hpp"
+#include "failover/standby_repair.hpp"
 #include "failover/update_state.hpp"
 
 namespace pgcm::failover {
 namespace {
+
+constexpr int harmless_repeats = 4;
 
 bool is_fence(const Action& action) {
     return action.kind == ActionKind::fence;
@@ -17,6 +21,22 @@ bool is_fence(const Action& action) {
 std::string remark_of(const Policy& policy, const Word& word) {
     const auto text = text_of(word);
     return rules_of(policy) + (text.empty() ? "" : " | " + text);
+}
+
+// Doubles with every failure in a row.
+milliseconds back_off(const Policy& policy, int earlier_failures) {
+    const auto first = std::max<milliseconds>(policy.scan_period, 1s);
+    return std::min<milliseconds>(first * (1LL << std::min(earlier_failures, 16)), 5min);
+}
+
+// Now, or after its back-off.
+bool wants(const Decision& decision, ActionKind kind) {
+    const auto waits = [&](const Reason& reason) {
+        return reason.rule == Rule::retry_later && !reason.facts.empty() &&
+               reason.facts.front() == Fact{"action", std::string{name_of(kind)}};
+    };
+    return std::ranges::count(decision.actions, kind, &Action::kind) > 0 ||
+           std::ranges::any_of(decision.reasons, waits);
 }
 
 // What `pgcm restart` or `pgcm rebuild` asks for.
@@ -50,6 +70,7 @@ Failover::Failover(Policy policy, State remembered, LeaseRecord inherited, bool 
     state_.record_status = RecordStatus::unknown;  // a write of the last agent may still be on its way
     state_.standby_verified = false;
     state_.in_contact_at.reset();  // the time without an agent is no stall
+    state_.failing_since.reset();
     // The candidate may have been promoted with another term since.
     if (state_.promotes && state_.promotes->postmaster_pid == 0) state_.promotes.reset();
     said_.can_promise = state_.by_promises;
@@ -167,6 +188,7 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
     turn.guard = guard_;
     has_turned_ = true;
     if (has_come_through(turn.view)) settle_what_helped(turn.decision);
+    if (!busy_ && !is_outcome_unseen(turn.view)) settle_repeats(turn.decision);
     // A probe from before a repoint may show a stream from the candidate, while the node acknowledges to a primary.
     if (!is_outcome_unseen(turn.view)) promise(turn.decision, now);
     if (state_.promise != turn.state.promise) end_expectations(state_, *turn.view.local_node());
@@ -177,6 +199,7 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
         waiting_.assign(actions.begin() + 1, actions.end());
         std::erase_if(waiting_, [&](const Action& next) { return !is_ready_for(next, turn.view); });
         if (actions.front().kind == ActionKind::give_way) state_.gave_way = turn.view.taken_at;
+        record_remedy(state_, turn.view, turn.decision);
         highest_seen_ = highest_term(turn.view, state_, policy_);
         begin(std::move(actions.front()), now, out);
     }
@@ -214,6 +237,7 @@ Decision Failover::decide_on(View& view, double random) {
     auto decision = decide(view, state_, policy_);
     assert_invariants(view, state_, policy_, decision);
     const bool fences = !decision.actions.empty() && is_fence(decision.actions.front());
+    if (!fences) fences_in_a_row_ = 0;
     // What was seen of the local server from before the last action is no reason to let the lease go, or the guard.
     const bool outcome_unseen = is_outcome_unseen(view) && !fences;
     if (lease_ && inheritance_judged_ && !outcome_unseen) lease_->wish(decision.wish, view.at, random);
@@ -295,13 +319,20 @@ bool Failover::is_outcome_unseen(const View& view) const {
     return (local != nullptr && local->asked_at < acted_at_) || shows_old_repair;
 }
 
+// A server that may still run is fenced again at once. If nothing shows one, the guard suffices in between.
+bool Failover::is_fence_due(const View& view) const {
+    if (!fenced_at_) return true;
+    if (!view.host || view.host->looked_at < *fenced_at_) return false;
+
+    const bool may_run = view.host->process == Process::running || view.local_node()->reach != Reach::refused;
+    return may_run || fences_in_a_row_ == 0 || view.at >= *fenced_at_ + back_off(policy_, fences_in_a_row_ - 1);
+}
+
 // The actions that may begin now: none while others run or before their outcome was seen. Fencing waits for nothing.
 std::vector<Action> Failover::to_begin(const View& view, const Decision& decision) const {
     if (!acts_ || fencing_) return {};
-    if (std::ranges::any_of(decision.actions, is_fence)) {
-        const bool outcome_seen = !fenced_at_ || (view.host && view.host->looked_at >= *fenced_at_);
-        return outcome_seen ? decision.actions : std::vector<Action>{};
-    }
+    if (std::ranges::any_of(decision.actions, is_fence))
+        return is_fence_due(view) ? decision.actions : std::vector<Action>{};
     if (busy_) return {};
     if (is_outcome_unseen(view)) return {};
     // Where the server is down, the same holds for the data directory.
@@ -332,6 +363,7 @@ void Failover::begin(Action action, BootTime now, Output& out) {
             asked_for_ = false;
             look(now, out);  // by which the others hear of it
         }
+        if (action.value == standby_fails) state_.standby_restarted_at = now;
         if (action.kind == ActionKind::switchover) state_.tried = TriedSwitchover{action.value, {}, {}};
         if (action.kind == ActionKind::start || action.kind == ActionKind::start_as_standby)
             state_.local_started_at = now;
@@ -343,6 +375,7 @@ void Failover::end(const Action& action, const std::optional<Error>& error, Boot
     if (is_fence(action)) {
         fencing_ = false;
         fenced_at_ = acted_at_ = now;
+        ++fences_in_a_row_;
         return;
     }
     const std::string name{name_of(action.kind)};
@@ -358,7 +391,8 @@ void Failover::end(const Action& action, const std::optional<Error>& error, Boot
     if (!error && starts && state_.starts_in_vain++ > 0) {
         hold_back(name, "the server exited again before it accepted connections", now);
     } else if (!error) {
-        settled(action.kind);
+        count_repeat(action, now);
+        if (action.kind == ActionKind::follow) ++state_.follows_in_vain;
         // Whether it helped is seen after follow_check_after.
         const bool attempt = action.kind == ActionKind::follow || action.kind == ActionKind::rejoin;
         if (attempt && state_.not_following_since) state_.not_following_since = now;
@@ -372,12 +406,23 @@ void Failover::end(const Action& action, const std::optional<Error>& error, Boot
     }
 }
 
+// An action that succeeds and is wanted again has not reached its goal. A few repeats may be due to old probes.
+void Failover::count_repeat(const Action& action, BootTime now) {
+    repeats_ = std::exchange(last_done_, action) == action ? repeats_ + 1 : 0;
+    if (repeats_ < harmless_repeats) return settled(action.kind);
+    hold_back(std::string{name_of(action.kind)}, "it succeeded, but had no effect", now);
+}
+
+void Failover::settle_repeats(const Decision& decision) {
+    if (!last_done_ || wants(decision, last_done_->kind)) return;
+    if (repeats_ >= harmless_repeats) settled(last_done_->kind);
+    last_done_.reset();
+}
+
 void Failover::hold_back(const std::string& action, std::string why, BootTime now) {
     auto& failure = failures_[action];
     failure.what = std::move(why);
-    // Doubles with every failure in a row.
-    const auto first = std::max<milliseconds>(policy_.scan_period, 1s);
-    failure.pause = std::min<milliseconds>(first * (1LL << std::min(failure.in_a_row++, 16)), 5min);
+    failure.pause = back_off(policy_, failure.in_a_row++);
     state_.not_before[action] = now + failure.pause;
 }
 
@@ -398,16 +443,8 @@ bool Failover::has_come_through(const View& view) const {
 // What failed on the way there is over, but for what is still decided on.
 void Failover::settle_what_helped(const Decision& decision) {
     if (busy_) return;  // what is under way is not among what is wanted
-    for (const auto kind : {ActionKind::start, ActionKind::start_as_standby, ActionKind::follow, ActionKind::rejoin}) {
-        const std::string name{name_of(kind)};
-        const auto acts = [&](const Action& action) { return action.kind == kind; };
-        const auto waits = [&](const Reason& reason) {
-            return reason.rule == Rule::retry_later && !reason.facts.empty() &&
-                   reason.facts.front() == Fact{"action", name};
-        };
-        if (std::ranges::any_of(decision.actions, acts) || std::ranges::any_of(decision.reasons, waits)) continue;
-        settled(kind);
-    }
+    for (const auto kind : {ActionKind::start, ActionKind::start_as_standby, ActionKind::follow, ActionKind::rejoin})
+        if (!wants(decision, kind)) settled(kind);
     state_.parted_from.reset();
 }
 

@@ -172,6 +172,9 @@ class Failover {
     bool is_ready_for(const Action& action, const View& view);
     bool keeps_what_binds() const;
 
+    void count_repeat(const Action& action, BootTime now);
+    void settle_repeats(const Decision& decision);
+    bool is_fence_due(const View& view) const;
     void settle_what_helped(const Decision& decision);
     void hold_back(const std::string& action, std::string why, BootTime now);
     void settled(ActionKind kind);
@@ -203,6 +206,9 @@ class Failover {
     bool busy_ = false;
     bool fencing_ = false;
     std::map<std::string, Failure> failures_;
+    std::optional<Action> last_done_;  // until a decision no longer wants it
+    int repeats_ = 0;                  // of that action
+    int fences_in_a_row_ = 0;
     std::optional<Timeline> newest_seen_;     // of the nodes that answer
     std::optional<Timeline> promotes_since_;  // the same when the last action began
     bool only_planned_ = false;               // the last promotion was, and no earlier one was asked for

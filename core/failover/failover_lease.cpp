@@ -67,6 +67,7 @@ static bool was_just_promoted(const View& view, const State& state, const Policy
 
 // These depend on this agent's clock, so they are not part of a decision, which the journal must reproduce.
 Word Failover::with_timed_items(Word word, const View& view) {
+    word.remedies = state_.remedies;
     if (!lease_) return word;
 
     if (word.promises && was_just_promoted(view, state_, policy_)) word.promotes = state_.asked;

@@ -2,6 +2,7 @@
 
 #include "failover/agent_reports.hpp"
 #include "failover/elect.hpp"
+#include "failover/libraries.hpp"
 #include "failover/logical_slots.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
@@ -212,6 +213,7 @@ std::optional<NodeName> switchover_target(const View& view, const State& state, 
     const Observation* best = nullptr;
     for (const auto& node : view.nodes) {
         if (!against_switchover(view, state, policy, node.node).empty()) continue;
+        if (needs_forced_switchover(node, *serving.front(), view)) continue;
         const auto synchronous = [&](const Observation& standby) {
             return policy.sync_strict && is_synchronous(*serving.front(), standby.node);
         };

@@ -5,6 +5,7 @@
 #include "failover/agent_reports.hpp"
 #include "failover/elect.hpp"
 #include "failover/promises.hpp"
+#include "failover/service.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
@@ -23,11 +24,20 @@ bool share_address(const Observation& one, const Observation& other) {
 }
 
 bool receives_wal(const Observation& standby, const Observation& primary, const View& view, const Policy& policy) {
-    return streams(standby, primary, policy) && !is_stream_stalled(standby, primary, view);
+    return streams(standby, primary, policy) && !is_stream_stalled(standby, primary, view) &&
+           !reports_fault(standby.node, view, policy);
+}
+
+// With both alerts its files are broken, so it takes no new upstream and no new synchronous standbys.
+bool can_reload(const Observation& node, const View& view) {
+    const auto alerts = host_alerts_of(node, view);
+    return std::ranges::count(alerts, AlertCode::start_would_fail, &Alert::code) == 0 ||
+           std::ranges::count(alerts, AlertCode::check_failed, &Alert::code) == 0;
 }
 
 bool can_replicate(const Observation& node, const View& view) {
-    return std::ranges::count(host_alerts_of(node, view), AlertCode::replication_refused, &Alert::code) == 0;
+    return can_reload(node, view) &&
+           std::ranges::count(host_alerts_of(node, view), AlertCode::replication_refused, &Alert::code) == 0;
 }
 
 // It could not do its part in a failover.
@@ -62,6 +72,11 @@ class LossAnalysis {
   private:
     bool survives(const Observation& server) const { return !share_address(server, lost_); }
 
+    // Its agent can change its settings, and it serves.
+    bool can_act(const Observation& node) const {
+        return is_logged_in(node, node, view_) && can_reload(node, view_) && !reports_fault(node.node, view_, policy_);
+    }
+
     bool is_streaming_standby(const Observation& node) const {
         return survives(node) && accepts_as(Role::standby, node) && receives_wal(node, primary_, view_, policy_);
     }
@@ -87,6 +102,8 @@ class LossAnalysis {
     void keep_primary() {
         outlook_.primary = primary_.node;
         outlook_.outage = 0ms;
+        if (reports_fault(primary_.node, view_, policy_))
+            outlook_.reasons.push_back({Rule::not_serving, primary_.node, {}});
         if (policy_.quorum == Quorum::majority)
             require(Rule::lease_out_of_reach, primary_, view_.voters(), majority_of(policy_.voters()),
                     [&](const Observation& voter) {
@@ -111,7 +128,7 @@ class LossAnalysis {
 
     bool can_continue_alone() const {
         const auto record = record_trusted_by(primary_.node, view_, {}, policy_);
-        return policy_.may_continue_alone() && record && record->state != SyncState::unverified;
+        return policy_.may_continue_alone() && record && record->state != SyncState::unverified && can_act(primary_);
     }
 
     bool is_first_standby() const {
@@ -174,6 +191,7 @@ class LossAnalysis {
                     [&](const Observation& voter) {
                         return is_logged_in(candidate, voter, view_) && !(voter.vote && voter.vote->stranger);
                     });
+        if (!can_act(candidate)) outlook_.reasons.push_back({Rule::not_serving, candidate.node, {}});
 
         const auto takes_part = [&](const Observation& node) {
             return is_streaming_standby(node) && has_agent(node, view_, policy_) &&

@@ -8,6 +8,7 @@
 #include "failover/decision_context.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/service.hpp"
 #include "failover/sync_names.hpp"
 
 namespace pgcm::failover {
@@ -21,10 +22,6 @@ constexpr auto convalescence = 1h;
 
 bool gave_way_lately(const View& view, const State& state) {
     return state.gave_way && view.taken_at < *state.gave_way + convalescence;
-}
-
-bool cannot_write(const View& view) {
-    return view.host && (view.host->disk_stalled || !view.host->disk_error.empty());
 }
 
 // Where only some links are bad, the host at their other end may be the sick one. And where no answer comes at all, the
@@ -139,12 +136,17 @@ bool may_overlook_candidate(const DecisionContext& context) {
 
 }  // namespace
 
+bool cannot_write(const View& view) {
+    return view.host && (view.host->disk_stalled || !view.host->disk_error.empty());
+}
+
 Sickness sickness(const View& view, const State& state) {
     const auto* local = view.local_node();
     if (local == nullptr) return Sickness::none;
     if (view.host && view.host->disk_stalled) return Sickness::disk_hangs;
     if (cannot_write(view)) return Sickness::disk_unwritable;
     if (local->reach == Reach::accepting && local->sqlstate == login_unanswered) return Sickness::no_login;
+    if (local->reach == Reach::accepting && service_fault(view)) return Sickness::not_serving;
     if (local->late >= many_late) return Sickness::answers_late;
     if (loses_packets_everywhere(view, state)) return Sickness::packets_lost;
     return gave_way_lately(view, state) ? Sickness::gave_way : Sickness::none;
@@ -163,8 +165,12 @@ bool gives_way_as_sick(DecisionContext& context) {
     }
 
     if (!state.sick_since || serving.size() != 1) return false;
-    const Facts why{{"why", std::string(name_of(sickness(view, state)))}};
-    if (const auto until = *state.sick_since + policy.sick_after; view.at < until)
+    const auto sick = sickness(view, state);
+    const Facts why{{"why", std::string(name_of(sick))}};
+    // Load explains these, and would move to the successor.
+    const bool is_slow = sick == Sickness::answers_late || sick == Sickness::disk_hangs;
+    const auto since = is_slow ? std::max(state.sick_since, state.committed_at) : state.sick_since;
+    if (const auto until = *since + policy.sick_after; view.at < until)
         return context.wait(Rule::primary_sick, until, why), false;
     context.say(Rule::primary_sick, local.node, why);
     if (policy.mode == FailoverMode::manual) return context.say(Rule::manual_mode, local.node), false;

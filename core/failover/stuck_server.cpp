@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "failover/decision_context.hpp"
+#include "failover/service.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -59,7 +60,11 @@ bool stop_stuck_server(DecisionContext& context) {
     const bool runs = is_down && view.host->process == Process::running && view.host->looked_at >= context.down_since();
 
     // One that fails again after a start is not restarted in a loop: a primary is replaced, a standby rejoins.
-    const bool logins_fail = is_system_error(local.sqlstate) && !state.local_started_at && (runs || !is_down);
+    const bool may_have_replicated = state.serving_since
+                                         ? state.remedies.failover && state.remedies.restart
+                                         : serving.size() == 1 && reports_fault(serving.front()->node, view, policy);
+    const bool logins_fail =
+        is_system_error(local.sqlstate) && !may_have_replicated && !state.local_started_at && (runs || !is_down);
     const auto down_for = view.at - std::max(context.down_since(), state.local_started_at.value_or(BootTime{}));
     const bool standby_hangs = runs && local.reach == Reach::stalled && down_for >= policy.primary_start_timeout &&
                                view.host->directory_role == DataDirectoryRole::standby;

@@ -3,7 +3,9 @@
 #include "failover/conflict.hpp"
 #include "failover/contact.hpp"
 #include "failover/promises.hpp"
+#include "failover/service.hpp"
 #include "failover/sickness.hpp"
+#include "failover/standby_repair.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
@@ -115,7 +117,8 @@ void look_at_local(State& state, const View& view, const Policy& policy,
     const bool answers = accepts_as(Role::primary, *local);
     const bool stalls = state.sick_since && local->reach == Reach::stalled;
     const auto sick = sickness(view, state);
-    since(state.sick_since, stalls || (answers && sick != Sickness::none && sick != Sickness::gave_way), view.at);
+    const bool is_sick = sick != Sickness::none && sick != Sickness::gave_way && sick != Sickness::not_serving;
+    since(state.sick_since, stalls || (answers && is_sick), view.at);
     const bool short_of = synchronous < policy.synchronous_standbys() ||
                           (policy.sync_mode == SyncMode::automatic && counts_on_silent(*local, view, policy));
     since(state.unsynced_since, accepts_as(Role::primary, *local) && short_of, view.at);
@@ -239,11 +242,11 @@ void drop_obsolete_promises(State& state, const View& view, const Observation& p
     if (state.follows && term_of(primary)) state.follows = primary.mark;
 }
 
-// The delay after a failed follow grows to minutes. Commits that lack a standby must not wait that long once the cause
+// The delay after a failed action grows to minutes. Commits that lack a standby must not wait that long once the cause
 // is gone.
-void hasten_follow(State& state, const View& view, const Policy& policy, const Observation& primary) {
+void hasten_retry(ActionKind kind, State& state, const View& view, const Policy& policy, const Observation& primary) {
     constexpr auto longest_delay = 4s;
-    const auto retry = state.not_before.find(std::string(name_of(ActionKind::follow)));
+    const auto retry = state.not_before.find(std::string(name_of(kind)));
     if (retry == state.not_before.end()) return;
 
     const auto streaming = std::ranges::count_if(view.nodes, [&](const Observation& node) {
@@ -293,7 +296,11 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     const auto* last = state.last_primary ? view.find(*state.last_primary) : nullptr;
     since(state.rejecting_since, last != nullptr && last->reach == Reach::rejecting, view.at);
     look_at_local(state, view, policy, serving);
-    if (policy.sync_strict && serving.size() == 1) hasten_follow(state, view, policy, *serving.front());
+    track_service(state, view, policy);
+    track_standby(state, view);
+    if (policy.sync_strict && serving.size() == 1)
+        for (const auto kind : {ActionKind::follow, ActionKind::mark})
+            hasten_retry(kind, state, view, policy, *serving.front());
     if (!policy.sync_strict) give_up_lost_standbys(state, before, view, policy);
     return state;
 }
@@ -309,6 +316,7 @@ State durable_part(const State& state) {
     kept.pause = state.pause;
     kept.tried = state.tried;
     kept.gave_way = state.gave_way;
+    kept.remedies = state.remedies;
     kept.locked_out = state.locked_out;
     kept.by_promises = state.by_promises;
     kept.promise = state.promise;

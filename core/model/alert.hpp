@@ -72,6 +72,11 @@ enum class AlertCode {
     archive_gap,
     backup_failed,
     restore_unfinished,
+    not_serving,
+    wraparound,
+    libraries_differ,
+    hba_restored,
+    old_data_kept,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

@@ -34,7 +34,8 @@ struct LocalHost {
     std::optional<Lsn> redo{};        // where crash recovery would begin
     // With `rewinding`: no commit that the node had acknowledged before its repair lies beyond this. Empty: not known.
     std::optional<Progress> acknowledged{};
-    bool orphaned = false;  // the postmaster is dead, and the processes that run are its backends
+    bool orphaned = false;                        // the postmaster is dead, and the processes that run are its backends
+    std::optional<ServiceFault> service_fault{};  // of a server whose open sessions still answer
     bool operator==(const LocalHost&) const = default;
 };
 

@@ -73,6 +73,15 @@ struct HbaDigest {
     bool operator==(const HbaDigest&) const = default;
 };
 
+// A database that has used up much of its transaction IDs or multixact IDs.
+struct Wraparound {
+    std::string counter;  // "transaction" or "multixact"
+    std::string database;
+    std::int64_t age = 0;
+    std::string holder;  // what holds VACUUM back; empty: nothing was found
+    bool operator==(const Wraparound&) const = default;
+};
+
 // The costly figures; gathered at a slower pace than the vitals.
 struct Inventory {
     BootTime taken_at;
@@ -80,6 +89,7 @@ struct Inventory {
     std::optional<std::uint64_t> wal_bytes;       // pg_wal
     std::optional<std::uint64_t> wal_files;
     std::optional<std::vector<Slot>> slots;
+    std::optional<Wraparound> wraparound{};
     bool operator==(const Inventory&) const = default;
 };
 
@@ -186,6 +196,8 @@ struct Observation {
     std::optional<WallTime> started_at;             // of the postmaster
     bool restart_pending = false;                   // a changed setting waits for a restart
     bool restores = false;                          // it has a restore_command
+    bool waits_for_wal = false;                     // standby: its startup process has nothing that it can replay
+    std::uint64_t last_commit = 0;  // a recent transaction ID; only while an agent doubts that its primary serves
 
     bool operator==(const Observation&) const = default;
 };

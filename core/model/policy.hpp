@@ -49,6 +49,9 @@ struct Policy {
     milliseconds conflict_after{35000};
     milliseconds primary_start_timeout{60000};
     milliseconds follow_check_after{15000};
+    // A definite error shortens only timings that the cluster has not set.
+    bool has_default_sick_after = false;
+    bool has_default_start_timeout = false;
 
     std::vector<NodeName> witnesses;  // voters beside the nodes
     milliseconds lease_ttl{7000};

@@ -26,6 +26,10 @@ void read_timed_item(Word& word, std::string_view key, Term number, std::string_
     if (const auto to = read_node(name, nodes)) word.proxy_vote = ProxyVote{*to, {number, duration}};
 }
 
+std::string time_item(std::string_view key, const std::optional<WallTime>& time) {
+    return time ? fmt::format(" {}={}", key, time->time_since_epoch() / 1s) : "";
+}
+
 constexpr std::string_view separator = " | ";
 
 }  // namespace
@@ -70,6 +74,7 @@ std::string text_of(const Word& word) {
     if (word.abstains) text += " abstains";
     if (word.record) text += " record=" + to_string(*word.record);
     if (word.stalls.count != 0) text += fmt::format(" stalls={}:{}", word.stalls.count, word.stalls.longest.count());
+    text += time_item("restarted", word.remedies.restart) + time_item("replaced", word.remedies.failover);
     return text.substr(text.starts_with(' ') ? 1 : 0);
 }
 
@@ -98,6 +103,8 @@ Word read_word(std::string_view text, const std::vector<NodeName>& nodes) {
         if (key == "record") word.record = parse_sync_record(value, nodes);
         if (!term) continue;
 
+        if (key == "restarted") word.remedies.restart = WallTime{std::chrono::seconds{*term}};
+        if (key == "replaced") word.remedies.failover = WallTime{std::chrono::seconds{*term}};
         if (const auto to = key == "promise" ? read_node(rest, nodes) : std::nullopt)
             word.promise = Promise{*term, *to};
         read_timed_item(word, key, *term, rest, nodes);

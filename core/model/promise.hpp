@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "model/lease.hpp"
+#include "model/service.hpp"
 #include "model/sync_record.hpp"
 
 namespace pgcm {
@@ -34,6 +35,7 @@ enum class Sickness {
     answers_late,  // the host swaps, or is overloaded
     packets_lost,  // on the way to all others
     gave_way,      // another one leads since, because this node was sick a short time ago
+    not_serving,   // a new login or a commit fails in another way
 };
 
 // An agent that wants the lease asks for the votes of the nodes under repair (PROTOCOL.md, "A node under repair").
@@ -81,6 +83,7 @@ struct Word {
     bool abstains = false;     // an election with its help could lose commits
     Stalls stalls{};
     std::optional<SyncRecord> record{};  // that it trusts, and has on disk
+    Remedies remedies{};
     bool operator==(const Word&) const = default;
 };
 

@@ -120,6 +120,17 @@ struct State {
     RecordStatus record_status = RecordStatus::unknown;
     bool standby_verified =
         false;  // since that version was read, commits were seen to wait and the standby to have all
+
+    Remedies remedies;                      // durable: the latest that any agent knows of
+    std::optional<BootTime> failing_since;  // the local server does not serve
+    std::uint64_t last_commit = 0;          // the newest that was seen meanwhile
+    std::optional<BootTime> committed_at;   // when that last grew
+
+    // The local standby has WAL beyond `stalled_replay`, and does not replay it.
+    std::optional<BootTime> replay_stalled_since;
+    std::optional<Lsn> stalled_replay;
+    int follows_in_vain = 0;                       // that have succeeded since it last streamed
+    std::optional<BootTime> standby_restarted_at;  // because it did not work
     bool operator==(const State&) const = default;
 };
 

@@ -1,4 +1,4 @@
-// What a probe reads from the server's data directory. Each is a statement of its own, because it needs a privilege.
+// What a probe reads from the server's data directory. Each is a statement of its own, because it may fail.
 #include <fmt/format.h>
 
 #include <boost/lexical_cast/try_lexical_convert.hpp>
@@ -71,6 +71,13 @@ asio::awaitable<void> NodeProbe::find_timer_run(Observation& seen, BootTime give
     const auto tables = co_await ask(std::move(sql), give_up_at);
     if (const auto age = tables ? age_in(*tables) : std::nullopt)
         seen.timer_run = TimerRun{*age, tables->back().rows.at(0).at(1).value_or("")};
+}
+
+asio::awaitable<void> NodeProbe::find_last_commit(Observation& seen, BootTime give_up_at) {
+    std::string sql = R"(SELECT max(id) FROM txid_snapshot_xmax(txid_current_snapshot()) next,
+  generate_series(next - 200, next - 1) id WHERE txid_status(id) = 'committed')";
+    const auto tables = co_await ask(std::move(sql), give_up_at);
+    if (tables && !tables->empty()) seen.last_commit = std::stoull(tables->back().single().value_or("0"));
 }
 
 }  // namespace pgcm::monitor

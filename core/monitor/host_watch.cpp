@@ -11,12 +11,8 @@
 #include <filesystem>
 #include <sstream>
 
-#include "failover/decide.hpp"
-#include "failover/stuck_server.hpp"
 #include "os/host.hpp"
 #include "os/process.hpp"
-#include "output/units.hpp"
-#include "postgres/session.hpp"
 
 namespace pgcm::monitor {
 namespace {
@@ -106,17 +102,6 @@ asio::awaitable<NetworkSeen> ask_command(const Command& command, milliseconds ti
     co_return NetworkSeen{up ? Network::up : Network::down, "the network command says: " + outcome->last_words()};
 }
 
-constexpr std::string_view cannot_connect_now = "57P03";
-// A login costs the server more than ten looks do.
-constexpr milliseconds login_period = 15s;
-// A server is restarted for logins that fail with a system error, so one of them is not enough.
-constexpr int failures_to_be_sure = 3;
-constexpr milliseconds login_retry = 500ms;
-// A server that is merely busy answers sooner.
-constexpr milliseconds login_patience = 5s;
-// Longer, so that an attempt is answered in the moment in which the postmaster goes on, and few wait for it.
-constexpr milliseconds login_timeout = 20s;
-
 }  // namespace
 
 asio::awaitable<std::optional<server::DiskUse>> ask_disk(const config::Config& config) {
@@ -204,68 +189,13 @@ asio::awaitable<void> HostWatch::look(bool at_directory) {
 // More often while something is wrong.
 asio::awaitable<void> HostWatch::look_at_disk() {
     constexpr milliseconds period = 30s, soon = 5s;
-    if (!try_disk_ || clock_.now() < disk_due_) co_return;
+    const bool is_wrong = is_suspected_ || latest_.disk_stalled || !latest_.disk_error.empty();
+    if (!try_disk_ || (disk_tried_at_ && clock_.now() < *disk_tried_at_ + (is_wrong ? soon : period))) co_return;
     const auto tried = co_await try_disk_();
     latest_.disk_stalled = !tried && tried.error().code == ErrorCode::timeout;
     latest_.disk_error = tried ? tried->error : "";
     disk_ = tried ? std::optional(*tried) : std::nullopt;
-    disk_due_ = clock_.now() + (latest_.disk_stalled || !latest_.disk_error.empty() ? soon : period);
-}
-
-void HostWatch::watch_logins(Observation& local, asio::any_io_executor executor) {
-    if (local.reach != Reach::accepting) {
-        login_unanswered_since_.reset();  // what was asked of a server that is gone says nothing of the next one
-        failed_logins_ = 0;
-        // A smart shutdown that began before this agent had a session never ends, because the other agents have theirs.
-        // Only the message tells it from a start. A primary may be in its shutdown checkpoint, and is left alone.
-        const bool shuts_down =
-            local.sqlstate == cannot_connect_now && local.message.find("is shutting down") != std::string::npos;
-        if (shuts_down && latest_.directory_role == DataDirectoryRole::standby)
-            local.sqlstate = failover::waits_for_clients;
-        return;
-    }
-    if (!logs_in_ && clock_.now() >= login_due_) {
-        logs_in_ = true;
-        asio::co_spawn(executor, try_login(), [this](const std::exception_ptr& bug) {
-            logs_in_ = false;
-            if (bug) std::rethrow_exception(bug);
-        });
-    }
-    if (failed_logins_ >= failures_to_be_sure) {
-        local.sqlstate = login_failure_.sqlstate;
-        local.message = login_failure_.message;
-        return;
-    }
-    if (!login_unanswered_since_ || clock_.now() - *login_unanswered_since_ < login_patience) return;
-    if (shuts_down_) {
-        local.reach = Reach::rejecting;
-        local.sqlstate = failover::waits_for_clients;
-        local.message = "a smart shutdown is waiting for clients to disconnect";
-        return;
-    }
-    local.sqlstate = failover::login_unanswered;
-    local.message = "no answer to a new login for " + output::duration(clock_.now() - *login_unanswered_since_) +
-                    ", while sessions that are open go on";
-}
-
-asio::awaitable<void> HostWatch::try_login() {
-    constexpr std::string_view may_not_replicate = "42501";
-    postgres::Session session(co_await asio::this_coro::executor, resolver_);
-    auto conninfo = config_.reach(*config_.find(*config_.local));
-    conninfo.set("application_name", "pgcm login");
-    if (may_replicate_) conninfo.set("replication", "database");
-    if (!login_unanswered_since_) login_unanswered_since_ = clock_.now();
-    const auto opened = co_await session.connect(std::move(conninfo), login_timeout);
-    // Any word will do, also that there is no connection left; but not that nobody is let in while the server stops.
-    const auto sqlstate = opened ? "00000" : opened.error().sqlstate;
-    shuts_down_ = sqlstate == cannot_connect_now;
-    if (!sqlstate.empty() && !shuts_down_) login_unanswered_since_.reset();
-    if (sqlstate == may_not_replicate) may_replicate_ = false;
-
-    failed_logins_ = failover::is_system_error(sqlstate) ? failed_logins_ + 1 : 0;
-    if (!opened) login_failure_ = opened.error();
-    const bool is_unconfirmed = failed_logins_ > 0 && failed_logins_ < failures_to_be_sure;
-    login_due_ = clock_.now() + (is_unconfirmed ? login_retry : login_period);
+    disk_tried_at_ = clock_.now();
 }
 
 asio::awaitable<bool> HostWatch::see_death(std::optional<Timeline> timeline) {

@@ -5,7 +5,6 @@
 #include "model/alert.hpp"
 #include "model/local_host.hpp"
 #include "model/observation.hpp"
-#include "postgres/failure.hpp"
 #include "postgres/resolver.hpp"
 #include "server/data_directory/data_directory.hpp"
 
@@ -39,12 +38,8 @@ class HostWatch {
     asio::awaitable<bool> see_death(std::optional<Timeline> timeline);
     const LocalHost& latest() const { return latest_; }
 
-    // Open sessions go on when the postmaster hangs. So the agent logs in to its own server every 15 s; by a
-    // replication session where it may, which takes none of max_connections. Returns at once. After 5 s without an
-    // answer `local` gets the sqlstate 08001, but stays accepting: nothing is decided on it. A server that refuses the
-    // login because it shuts down may wait for its clients for ever: it becomes rejecting. If logins keep failing
-    // with a system error, `local` gets its sqlstate.
-    void watch_logins(Observation& local, asio::any_io_executor executor);
+    // While the server does not serve, the disk is tried more often.
+    void suspect_disk(bool is_suspected) { is_suspected_ = is_suspected; }
 
     // Empty: nobody knows.
     const std::optional<server::DiskUse>& disk() const { return disk_; }
@@ -52,7 +47,6 @@ class HostWatch {
   private:
     asio::awaitable<void> look_at_disk();
     asio::awaitable<void> look_at_network();
-    asio::awaitable<void> try_login();
 
     const config::Config& config_;
     const Clock& clock_;
@@ -64,14 +58,8 @@ class HostWatch {
     std::optional<BootTime> cut_off_until_;  // the network was down, and is not believed in before; max(): it is down
     TryDisk try_disk_;
     std::optional<server::DiskUse> disk_;
-    BootTime disk_due_;
-    bool logs_in_ = false;
-    bool may_replicate_ = true;
-    bool shuts_down_ = false;
-    int failed_logins_ = 0;  // in a row, with a system error
-    postgres::Failure login_failure_{};
-    BootTime login_due_;
-    std::optional<BootTime> login_unanswered_since_;
+    std::optional<BootTime> disk_tried_at_;
+    bool is_suspected_ = false;
 };
 
 }  // namespace pgcm::monitor

@@ -342,7 +342,10 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
         co_await find_hba_rules(seen, give_up_at);
         co_await check_archiver(seen, give_up_at);
         co_await find_timer_run(seen, give_up_at);
-        if (with_inventory && session_.connected())
+        if (watches_commits_) co_await find_last_commit(seen, give_up_at);
+        // watch_inventory() does that for an agent.
+        const bool must_warn = !looked_ && seen.role == Role::primary && settings_ && settings_->nears_wraparound;
+        if ((with_inventory || must_warn) && session_.connected())
             co_await take_inventory(session_, clock_.now() + std::max(timeout_, inventory_patience));
         add_inventory(seen);
     }

@@ -68,6 +68,7 @@ class NodeProbe {
     asio::awaitable<void> watch_history();
     // The stored membership, by the session of the last look. Not during watch(). Empty: none, or no answer.
     asio::awaitable<std::string> read_membership(milliseconds timeout);
+    void watch_commits(bool wanted) { watches_commits_ = wanted; }
     void kick();
     void say(std::string remark) { target_.remark = std::move(remark); }
 
@@ -94,6 +95,7 @@ class NodeProbe {
     asio::awaitable<void> read_history(postgres::Session& session, Timeline timeline, BootTime give_up_at);
     asio::awaitable<void> find_hba_rules(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> check_archiver(Observation& seen, BootTime give_up_at);
+    asio::awaitable<void> find_last_commit(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> find_timer_run(Observation& seen, BootTime give_up_at);
     // Its answer's second column, as IDENTIFY_SYSTEM and TIMELINE_HISTORY have it; may be empty.
     asio::awaitable<postgres::Answer<std::string>> replication_command(postgres::Session& session, std::string command,
@@ -129,6 +131,7 @@ class NodeProbe {
     bool history_forbidden_ = false;
     nanoseconds round_trip_{0};  // of this session
     BootTime sent_at_;           // its last statement
+    bool watches_commits_ = false;
     bool kicked_ = false;
     bool listens_ = false;
     bool is_writing_ = true;   // its WAL grew between the last two probes

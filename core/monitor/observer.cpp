@@ -159,6 +159,10 @@ void Prober::beat(std::optional<Heartbeat> heartbeat) {
     for (const auto& probe : probes_) probe->beat(heartbeat);
 }
 
+void Prober::watch_commits(bool wanted) {
+    for (const auto& probe : probes_) probe->watch_commits(wanted);
+}
+
 void Prober::say(const std::string& remark) {
     for (const auto& probe : probes_)
         if (!probe->is_witness()) probe->say(remark);

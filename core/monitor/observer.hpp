@@ -36,6 +36,8 @@ class Prober {
                std::function<void(const std::string&)> failed);
     // How closely primaries on other hosts are watched from now on; empty: by looks alone.
     void beat(std::optional<Heartbeat> heartbeat);
+    // Whether the probes find Observation::last_commit from now on.
+    void watch_commits(bool wanted);
     void stop();
     // Every node is looked at again at once, or as soon as the look under way has ended.
     void kick();

@@ -40,6 +40,7 @@ constexpr std::string_view node_settings = R"(,
   current_setting('max_replication_slots')::int AS max_replication_slots,
   EXISTS (SELECT FROM pg_settings WHERE pending_restart) AS restart_pending,
   current_setting('restore_command') <> '' AS restores,
+  (SELECT max(greatest(age(datfrozenxid), mxid_age(datminmxid))) > 1e9 FROM pg_database) AS nears_wraparound,
   pg_has_role('pg_read_all_stats', 'USAGE') AS reads_stats,
   has_function_privilege('pg_hba_file_rules()', 'EXECUTE') AS reads_hba,
   current_setting('track_activities')::bool AS tracks_activities,
@@ -211,6 +212,7 @@ void read_startup(const std::string& waits, Observation& node) {
     // The last one is PostgreSQL 12's.
     const bool for_more =
         waits == "RecoveryRetrieveRetryInterval" || waits == "RecoveryWalStream" || waits == "RecoveryWalAll";
+    node.waits_for_wal = for_more;
     node.replays_own_wal = !node.received && !for_more;
     const bool receives = node.wal_receiver && node.wal_receiver->status != "waiting";
     node.detached = !receives && node.primary_conninfo && node.primary_conninfo->empty();
@@ -256,6 +258,21 @@ void read_common(const json& row, const ServerSettings& settings, WallTime wall,
     node.missing = settings.seen.missing;
     read_clock(row, wall, node);
     if (lock) node.vote = read_vote(row, settings, *lock);
+}
+
+// From half of all IDs on, unless the site lets autovacuum wait longer. Autovacuum itself holds nothing back.
+std::string wraparound_column() {
+    return fmt::format(R"((SELECT json_build_array(counter, {}, used, (SELECT holder FROM (
+      SELECT 'the prepared transaction ' || {}, age(transaction) FROM pg_prepared_xacts
+      UNION ALL SELECT 'the slot ' || slot_name, greatest(age(xmin), age(catalog_xmin)) FROM pg_replication_slots
+      UNION ALL SELECT 'the session with pid ' || pid, greatest(age(backend_xid), age(backend_xmin))
+        FROM pg_stat_get_activity(NULL) WHERE backend_type <> 'autovacuum worker') h(holder, held)
+      WHERE held > 1e7 ORDER BY held DESC LIMIT 1))
+    FROM pg_database, LATERAL (VALUES ('transaction', age(datfrozenxid), 'autovacuum_freeze_max_age'),
+      ('multixact', mxid_age(datminmxid), 'autovacuum_multixact_freeze_max_age')) c(counter, used, setting)
+    WHERE datconnlimit <> -2 AND used > greatest(1e9, current_setting(setting)::int8 + 5e7)
+    ORDER BY used DESC LIMIT 1) AS wraparound)",
+                       postgres::as_ascii_sql("datname"), postgres::as_ascii_sql("gid"));
 }
 
 // The execution time is the last column, so that it includes the others.
@@ -329,8 +346,8 @@ std::string inventory_sql(int server_version) {
   (SELECT coalesce(json_agg(s), '[]') FROM (SELECT slot_name, slot_type = 'physical' AS physical, active,
     restart_lsn::text, pg_wal_lsn_diff(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
       ELSE pg_current_wal_lsn() END, restart_lsn)::int8 AS retained_bytes, {}
-    FROM pg_replication_slots) s) AS slots) v)",
-                       wal_status);
+    FROM pg_replication_slots) s) AS slots, {}) v)",
+                       wal_status, wraparound_column());
 }
 
 Result<ServerSettings> read_settings(std::string_view text) try {
@@ -346,6 +363,7 @@ Result<ServerSettings> read_settings(std::string_view text) try {
     }
     settings.connections = get<std::int64_t>(row, "connections");
     settings.reads_stats = get<bool>(row, "reads_stats").value_or(false);
+    settings.nears_wraparound = get<bool>(row, "nears_wraparound").value_or(false);
     settings.reads_hba = get<bool>(row, "reads_hba").value_or(false);
     settings.reads_files = get<bool>(row, "reads_files").value_or(false);
     settings.archive_mode = get<std::string>(row, "archive_mode").value_or("off");
@@ -443,6 +461,9 @@ Result<Inventory> read_inventory(std::string_view text, BootTime now) try {
         inventory.slots.emplace();
         for (const auto& slot : *slots) inventory.slots->push_back(to_slot(slot));
     }
+    if (const auto& cells = rows(row, "wraparound"); !cells.empty())
+        inventory.wraparound =
+            Wraparound{cells.at(0), cells.at(1), cells.at(2), cell<std::string>(cells, 3).value_or("")};
     return inventory;
 } catch (const std::exception& error) {
     return fail(std::string("could not parse the result of the inventory query: ") + error.what());

@@ -20,6 +20,7 @@ struct ServerSettings {
     std::string server;  // system identifier and the microsecond in which its postmaster started; empty: not known
     std::string role, database;               // oids of ours, as numbers
     std::optional<std::int64_t> connections;  // for ordinary roles
+    bool nears_wraparound = false;            // the inventory has the details
     bool reads_stats = false;
     bool reads_hba = false;
     bool reads_files = false;

@@ -9,6 +9,7 @@
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/standby_repair.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_record.hpp"
 #include "model/assert.hpp"
@@ -243,6 +244,10 @@ class LocalExecutor final : public ActionExecutor {
                                       copied_standby(view)};
         request.after_conflict = serves || cause == failover::lost_conflict;
         request.notes_acknowledged = true;
+        const bool is_failed_standby = local != nullptr && local->reach != Reach::accepting && view.host &&
+                                       !view.host->rewinding && view.host->directory_role == DataDirectoryRole::standby;
+        request.keeps_old_data = is_failed_standby && !failover::has_current_standby(view, config_.policy);
+        if (cause == failover::standby_fails) request.why = "a standby that a restart has not cured";
         if (local != nullptr) request.wal_term = failover::term_of(*local);
         const auto* source = view.find(to);
         if (local != nullptr && source != nullptr && local->role == Role::standby)
@@ -285,6 +290,10 @@ class LocalExecutor final : public ActionExecutor {
         if (planned && planned->kind == name_of(OperationKind::rolling_restart) && !dry_run_) {
             const auto startable = co_await check_next_start();
             if (!startable) co_return fail(startable.error());
+
+            server::ServerConnection local{co_await asio::this_coro::executor, site};
+            auto waiting = co_await server::waiting_settings(local);
+            if (waiting) before_restart_ = std::move(*waiting);
         }
 
         const auto& asked = *view.find(site.node)->switchover;

@@ -80,6 +80,8 @@ static void fields(JsonFields& f, Word& word) {
     f.rare("abstains", word.abstains);
     f.rare("stalls", word.stalls);
     f.rare("record", word.record);
+    f.rare("restarted", word.remedies.restart);
+    f.rare("replaced", word.remedies.failover);
 }
 
 static void fields(JsonFields& f, Promoted& promotion) {
@@ -274,6 +276,15 @@ void fields(JsonFields& f, State& state) {
     f.rare("sync_record", state.sync_record);
     f.rare("record_status", state.record_status);
     f.rare("standby_verified", state.standby_verified);
+    f.rare("restarted_for_fault", state.remedies.restart);
+    f.rare("replaced_for_fault", state.remedies.failover);
+    f.rare("failing_for_ms", state.failing_since);
+    f.rare("last_commit", state.last_commit);
+    f.rare("committed_age_ms", state.committed_at);
+    f.rare("replay_stalled_for_ms", state.replay_stalled_since);
+    f.rare("stalled_replay", state.stalled_replay);
+    f.rare("follows_in_vain", state.follows_in_vain);
+    f.rare("standby_restarted_age_ms", state.standby_restarted_at);
 }
 
 static void fields(JsonFields& f, JournalRecord& record) {

@@ -55,12 +55,20 @@ static void fields(JsonFields& f, Missing& missing) {
     f.required("grant", missing.grant);
 }
 
+static void fields(JsonFields& f, Wraparound& wraparound) {
+    f.required("counter", wraparound.counter);
+    f.required("database", wraparound.database);
+    f.required("age", wraparound.age);
+    f.text("holder", wraparound.holder);
+}
+
 static void fields(JsonFields& f, Inventory& inventory) {
     f.required("taken_age_ms", inventory.taken_at);
     f.optional("database_bytes", inventory.database_bytes);
     f.optional("wal_bytes", inventory.wal_bytes);
     f.optional("wal_files", inventory.wal_files);
     f.optional("slots", inventory.slots);
+    f.rare("wraparound", inventory.wraparound);
 }
 
 static void fields(JsonFields& f, Vote& vote) {
@@ -163,6 +171,15 @@ static void fields(JsonFields& f, Observation& node) {
     f.rare("started_at", node.started_at);
     f.rare("restart_pending", node.restart_pending);
     f.rare("restores", node.restores);
+    f.rare("waits_for_wal", node.waits_for_wal);
+    f.rare("last_commit", node.last_commit);
+}
+
+static void fields(JsonFields& f, ServiceFault& fault) {
+    f.required("for_ms", fault.since);
+    f.required("silent", fault.is_silent);
+    f.text("sqlstate", fault.sqlstate);
+    f.text("message", fault.message);
 }
 
 void fields(JsonFields& f, LocalHost& host) {
@@ -184,6 +201,7 @@ void fields(JsonFields& f, LocalHost& host) {
     f.optional("resumed", host.resumed);
     f.rare("acknowledged", host.acknowledged);
     f.rare("orphaned", host.orphaned);
+    f.rare("service_fault", host.service_fault);
 }
 
 static void fields(JsonFields& f, OwnVote& vote) {
@@ -239,6 +257,8 @@ void fields(JsonFields& f, Policy& policy) {
     f.period("conflict_after_ms", policy.conflict_after);
     f.period("primary_start_timeout_ms", policy.primary_start_timeout);
     f.period("follow_check_after_ms", policy.follow_check_after);
+    f.rare("default_sick_after", policy.has_default_sick_after);
+    f.rare("default_start_timeout", policy.has_default_start_timeout);
     f.optional("witnesses", policy.witnesses);
     f.period("lease_ttl_ms", policy.lease_ttl, false);
     f.period("fence_margin_ms", policy.fence_margin, false);

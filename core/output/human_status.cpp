@@ -55,7 +55,7 @@ std::string inventory_tables(const View& view, const Style& style) {
     for (const auto* server : view.servers()) {
         const auto& node = *server;
         if (!node.inventory) continue;
-        const auto& [taken_at, database_bytes, wal_bytes, wal_files, of_node] = *node.inventory;
+        const auto& [taken_at, database_bytes, wal_bytes, wal_files, of_node, wraparound] = *node.inventory;
         const bool local = view.local == node.node;
         const auto name = printable(node.node.str());
         sizes.add({name, size_text(database_bytes), size_text(wal_bytes), wal_files ? std::to_string(*wal_files) : "",

@@ -161,9 +161,14 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::local_process_runs,
      "the server of {node|this node} is running but does not accept connections[ ({reach})][: {message}]"},
     {Rule::postmaster_died, "the postmaster of {node|the local server} has died, and its backends prevent a start"},
-    {Rule::logins_fail,
-     "every login to {node|the local server} fails with a system error[: {message}][ (SQLSTATE {sqlstate})]"},
+    {Rule::logins_fail, "every login to {node|the local server} fails[: {message}][ (SQLSTATE {sqlstate})]"},
     {Rule::standby_hangs, "{node|the local standby} has not responded[ for {since_ms}], so it is restarted"},
+    {Rule::not_serving,
+     "{node|the local server} does not serve[: {message}][ (SQLSTATE {sqlstate})][, {left_ms} left]"},
+    {Rule::remedies_spent,
+     "{node|the local server} stays: a restart or failover cannot help, or was tried within the hour"},
+    {Rule::replay_stalled, "{node|the standby} does not replay its WAL[ beyond {lsn}]"},
+    {Rule::libraries_differ, "the collations or extensions of {node|the standby} do not match the data"},
     {Rule::local_unknown, "the state of the server of {node|this node} is not known[: {message}]"},
     {Rule::data_directory_missing, "the data directory of {node|this node} is missing or empty"},
     {Rule::broken_by_rewind,
@@ -255,8 +260,8 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "the witness {node|of this cluster} cannot vote[ ({reach})][: {message}][ (SQLSTATE {sqlstate})]; check its "
      "server, its host and the network"},
     {AlertCode::not_following,
-     "{node|a standby} does not stream from the primary[, it points at {upstream}]; see its log, or run `pgcm follow`"
-     " there"},
+     "{node|a standby} does not stream from the primary[, it points at {upstream}]; see its log, or run `pgcm follow` "
+     "there and, if that fails, `pgcm rebuild {node|NODE}`"},
     {AlertCode::lag,
      "{node|a standby} is {lag_bytes|far} behind the primary; check its disk and network, and pg_stat_activity for "
      "long queries"},
@@ -400,11 +405,11 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::replication_refused,
      "{node|a node} could not stream from another node after a failover[: {message}]; run `pgcm config check` there"},
     {AlertCode::server_exited,
-     "the server of {node|a node} has exited with an error[: {message}]; correct that, while its agent keeps trying to "
-     "start it"},
+     "the server of {node|a node} has exited with an error[: {message}]; correct that while its agent keeps starting "
+     "it, or run `pgcm rebuild {node|NODE}` if its data is damaged"},
     {AlertCode::start_would_fail,
-     "the server of {node|a node} would not start again[: {message}]; correct that file, or undo a setting with "
-     "`pgcm settings --reset SETTING`"},
+     "the server of {node|a node} would not start again[: {message}]; correct that file, undo a setting with `pgcm "
+     "settings --reset SETTING`, or run `pgcm rebuild {node|NODE}`, on a primary after `pgcm switchover`"},
     {AlertCode::check_failed,
      "{node|a node} has a problem that would make a failover or a rejoin fail[: {message}]; run `pgcm config check` "
      "there"},
@@ -430,6 +435,21 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "backups do not work on {node|a node}[: {message}]; correct that, and run `pgcm backup now`"},
     {AlertCode::restore_unfinished,
      "{node|a node} keeps the data from before a restore; run `pgcm restore --finish` when no undo is needed"},
+    {AlertCode::not_serving,
+     "{node|a node} runs, but does not work[: {message}]; correct that, or run `pgcm rebuild {node|NODE}`, on a "
+     "primary after `pgcm switchover`"},
+    {AlertCode::wraparound,
+     "{database|a database} on {node|the primary} has {left|few} {counter|transaction} IDs left, and without any every "
+     "write fails[: VACUUM is held back by {holder}]; end what holds it back, and run VACUUM there"},
+    {AlertCode::libraries_differ,
+     "the libraries of {node|a node} do not match the data[: {message}]; install matching ones, or REINDEX and refresh "
+     "the collation version once it is the primary"},
+    {AlertCode::hba_restored,
+     "pg_hba.conf of {node|a node} rejected the members, so pgcm restored its block; keep that block in configuration "
+     "management"},
+    {AlertCode::old_data_kept,
+     "{node|a node} was cloned, but the primary may be the damaged node[: the old data is in {message}]; run "
+     "pg_amcheck, then delete that directory"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({
@@ -483,7 +503,8 @@ std::optional<std::string_view> special_advice(const Alert& alert) {
     if (has({"hosts_respond", true})) return "; their hosts respond, so see the other alerts for the cause";
     if (has({"may_be_held", true})) return "; an unfinished operation may hold it: see `pgcm operation`";
     if (alert.code == AlertCode::node_unreachable && has_reach(Reach::refused))
-        return "; its host responds, but the server is down: see its log, and run `pgcm history` there";
+        return "; its host responds, but the server is down: see its log and `pgcm history` there, and run `pgcm "
+               "rebuild {node|NODE}` if its data is damaged";
 
     const bool of_reach = alert.code == AlertCode::node_unreachable || alert.code == AlertCode::witness_unreachable;
     if (of_reach && has_reach(Reach::rejecting)) return "; check its server log, and run `pgcm config check`";

@@ -202,7 +202,9 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
         runner.skip("promote", "promote the local server", "it is a primary already");
     else
         done = co_await promote_standby(site, runner, local, request);
-    if (done && !request.mark_id.empty())
+    if (done && request.only_mark)
+        done = co_await runner.step("mark", "write the promotion marker", [&] { return leave_mark(local, request); });
+    else if (done && !request.mark_id.empty())
         done =
             co_await runner.attempt("mark", "write the promotion marker", [&] { return leave_mark(local, request); });
     // What was asked of the last primary means nothing to this one.

@@ -108,6 +108,11 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::configuration_rejected, {"warning", "The agent keeps its last valid configuration until it stops."}},
     {AlertCode::upgrade_unfinished, {"warning or notice", "A warning after 24 hours."}},
     {AlertCode::restore_unfinished, {"warning or notice", "A warning after 24 hours."}},
+    {AlertCode::not_serving, {"critical or warning", ""}},
+    {AlertCode::wraparound, {"critical or warning", "From a billion used; critical with 100 million left."}},
+    {AlertCode::libraries_differ, {"critical or warning", ""}},
+    {AlertCode::hba_restored, {"notice", "For 24 hours."}},
+    {AlertCode::old_data_kept, {"warning or notice", ""}},
     {AlertCode::archive_gap, {"warning", "Until the WAL is in the archive, or a later base backup has ended."}},
     {AlertCode::backup_failed, {"warning", "The repository is away or lacks WAL, or the last backup failed."}},
 };
@@ -115,7 +120,8 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
 // Only where the message leaves something out.
 inline const std::map<Rule, std::string_view> reason_notes{
     {Rule::primary_alive_but_rejecting,
-     "There is no failover. \"Starting up\" counts for timing.primary_start_timeout, other answers without limit."},
+     "There is no failover. \"Starting up\" counts for timing.primary_start_timeout, other answers until its agent "
+     "steps down."},
     {Rule::primary_heard_by_standby, "Within the last 2.5 scan_period, so there is no failover."},
     {Rule::promotion_under_way, "No other node is promoted or started meanwhile."},
     {Rule::members_differ, "No standby takes over until then."},

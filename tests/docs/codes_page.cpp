@@ -43,8 +43,8 @@ Only a node's own agent reports
 .Cm network_down , state_unreadable
 and
 .Cm hook_failed .
-It publishes the other alerts of its host to all nodes, which show them as
-warnings at most.
+It publishes the other alerts of its host to all nodes, which show most as
+warnings.
 {alerts}.Sh REASON CODES
 Each decision of
 .Xr pgcm-watch 1

@@ -203,6 +203,10 @@ const View& Agent::view() {
     view_.taken_at = date_of(world_, node_);
     view_.host->resumed = world_.host(node_).resumed;
     view_.host->disk_error = world_.host(node_).disk_full ? "no space is left" : "";
+    view_.host->service_fault.reset();
+    if (const auto& server = world_.server(node_); !server.serves())
+        view_.host->service_fault = {view_.at, server.fails == Unnamed::silent_until_restart, "ZZ999",
+                                     "nobody has listed this"};
     if (std::ssize(voters_) == world_.count()) return view_;
     shown_ = view_;
     for (auto* group : {&shown_.nodes, &shown_.witnesses})

@@ -70,6 +70,8 @@ void World::heal() {
         there.start_takes = 60ms;
         there.replay_takes = 100us;
     }
+    for (auto& s : servers)
+        if (s.fails == Unnamed::replicates) s.fails.reset();
     resume_all();
     finish_joins();
     for (auto& row : cuts) std::fill(row.begin(), row.end(), 0);  // those that end by themselves later go below

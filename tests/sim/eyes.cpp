@@ -45,9 +45,11 @@ void Agent::probe(std::size_t target) {
     const auto asked = now();
     const int to = static_cast<int>(target);
     const auto seen = std::make_shared<Observation>();
-    auto remark = failover::with_unreachable_witnesses(failover::with_protocol_version(failover_->remark()), view_);
+    auto remark = failover::with_failed_logins(failover::with_protocol_version(failover_->remark()), view_);
     if (!failover_->failures().empty())
         remark = failover::with_host_alerts(remark, {{AlertCode::operation_failed, Severity::warning, {}, {}}}, view_);
+    if (world_.server(node_).has_other_libc)
+        remark = failover::with_host_alerts(remark, {{AlertCode::libraries_differ, Severity::warning, {}, {}}}, view_);
     call(
         to,
         [this, to, seen, remark](Server& server) {

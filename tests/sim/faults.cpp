@@ -76,7 +76,7 @@ void World::strike(const Fault& fault) {
     note("fault: " + std::string(name_of(fault.kind)) + " " + name_of_host(node) + " " + name_of_host(fault.other));
     if (host(node).abandoned) return;
     if (fault.kind == FaultKind::abandon) return abandon(node, static_cast<Abandoned>(fault.other));
-    if (fault.kind > FaultKind::abandon) return jam_server(fault.kind, node);
+    if (fault.kind > FaultKind::abandon) return jam_server(fault, node);
     const bool ordered = strike_order(fault, node) || strike_members(fault, node) || strike_command(fault, node);
     mended_at_ = std::max(mended_at_, schedule.now() + fault.lasts);
     if (ordered || strike_process(fault, node) || strike_link(fault, node)) return;

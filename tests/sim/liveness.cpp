@@ -20,13 +20,19 @@ void World::abandon(int node, Abandoned how) {
 }
 
 // These faults do not end by themselves.
-void World::jam_server(FaultKind kind, int node) {
+void World::jam_server(const Fault& fault, int node) {
+    const auto kind = fault.kind;
     auto& s = server(node);
     if (s.witness || s.state != ServerState::up || host(node).paused > 0) return;
 
     s.stream_stalls = s.stream_stalls || kind == FaultKind::stall_stream;
     s.damaged = s.damaged || kind == FaultKind::damage_data;
     s.logins_fail = s.logins_fail || s.damaged || kind == FaultKind::remove_shared_memory;
+    s.has_other_libc = s.has_other_libc || kind == FaultKind::change_libc;
+    if (kind == FaultKind::garble_wal && !s.primary) s.garbled = s.wal.size();
+    if (kind == FaultKind::fail_unnamed) s.fails = static_cast<Unnamed>(fault.other);
+    if (s.fails == Unnamed::replicates)
+        for (auto& other : servers) other.fails = s.fails;
     if (kind != FaultKind::crash_postmaster) return;
     kill_server(node);
     s.orphaned = true;

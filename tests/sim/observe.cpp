@@ -96,6 +96,7 @@ Observation observe(World& world, Server& server, int number) {
         }
         return seen;
     }
+    seen.waits_for_wal = server.waits_for_wal() || server.garbled == server.replayed;
     if (server.upstream) {
         seen.upstream = Address{node_name(*server.upstream).str(), 5432};
         seen.primary_conninfo = "host=" + node_name(*server.upstream).str();

@@ -102,6 +102,7 @@ void Agent::start_copy_of(int to, const std::function<void(const Error*)>& done)
     own.replayed = own.wal.size();
     own.standby_signal = true;
     own.rewinding = own.damaged = false;
+    if (own.fails != Unnamed::replicates) own.fails.reset();
     own.upstream = to;
     own.names_itself = true;
     own.slots.assign(own.slots.size(), false);  // neither pg_rewind nor a clone leaves any

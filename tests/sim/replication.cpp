@@ -91,7 +91,10 @@ void World::ship(int from, int to) {
         standby.received = flushed;
         const auto lag = host(to).replay_takes * 30;
         schedule.after(lag, [this, to, flushed, own = standby.life] {
-            if (server(to).life == own) server(to).replayed = std::max(server(to).replayed, flushed);
+            auto& s = server(to);
+            if (s.life != own) return;
+            s.replayed = std::max(s.replayed, std::min(flushed, s.garbled.value_or(flushed)));
+            if (s.replayed < flushed) s.streams_from.reset();
         });
         for (int i = 0; i < nodes(); ++i)
             if (standby.attached[static_cast<std::size_t>(i)]) ship(to, i);

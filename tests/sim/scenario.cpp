@@ -498,6 +498,10 @@ Scenario draw_liveness(std::uint64_t seed, bool adaptive = false) {
     std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
     scenario.heals_at = scenario.faults.back().at + 1s;
     if (s.nodes > 2 && dice.chance(0.25)) draw_unpromotable(scenario);
+    if (dice.chance(0.15)) scenario.faults.push_back({1s, K::change_libc, dice.below(s.nodes), 0, 0s});
+    if (dice.chance(0.15))
+        scenario.faults.push_back({dice.between(settled, until), K::fail_unnamed, the_primary, dice.below(2), 0s});
+    std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
     return scenario;
 }
 

@@ -57,6 +57,9 @@ enum class FaultKind {
     crash_postmaster,      // kill -9 of it alone; a busy backend stays
     remove_shared_memory,  // every new login fails until the server is restarted
     damage_data,           // the same, until its data are copied anew; only in stories
+    fail_unnamed,          // no client commits there, for no reason that pgcm knows; `other` is an Unnamed
+    garble_wal,            // a standby cannot read the next WAL that it receives, until it is restarted
+    change_libc,           // the host sorts differently from now on
     operation,             // no fault: the Order by which operations/ stores its record
 };
 // How a host stays for ever. Between hosts, a firewall may let connections through in one direction only.

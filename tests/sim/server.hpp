@@ -27,6 +27,9 @@ struct Word {
 
 enum class ServerState { down, starting, up, stopping };  // stopping: a shutdown that sends its last WAL
 
+// How a server fails, and what cures it. What replicates fails on whichever node is the primary, until all is mended.
+enum class Unnamed { errors_until_restart, silent_until_restart, errors_until_clone, replicates };
+
 struct Session {
     int id = 0;
     int agent = 0;  // the node whose agent opened it
@@ -51,7 +54,10 @@ struct Server {
     bool shut_down = false;                // its last stop wrote a checkpoint
     bool logins_fail = false;              // its shared memory was removed
     bool damaged = false;                  // a restart does not cure that, and ends the sessions that still worked
-    unsigned life = 0;                     // counts starts and ends of the postmaster
+    std::optional<Unnamed> fails;
+    std::optional<std::size_t> garbled;  // the record at which its replay and its stream end
+    bool has_other_libc = false;
+    unsigned life = 0;  // counts starts and ends of the postmaster
     bool promoting = false;
 
     // on disk
@@ -107,6 +113,7 @@ struct Server {
     int next_session = 1;
 
     bool writable() const { return state == ServerState::up && primary; }
+    bool serves() const { return !fails || (fails == Unnamed::replicates && !primary); }
     std::size_t position() const { return wal.size(); }
     // All of its own WAL is replayed: only then the startup process asks for more, and heeds who it is to ask.
     bool waits_for_wal() const { return replayed >= wal.size(); }

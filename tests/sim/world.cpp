@@ -122,6 +122,8 @@ void World::at(int number, BootTime when, std::function<void()> what) {
 void World::kill_server(int node) {
     auto& s = server(node);
     s.orphaned = s.logins_fail = false;
+    if (s.fails < Unnamed::errors_until_clone) s.fails.reset();
+    s.garbled.reset();
     if (s.state == ServerState::down) return;
     s.state = ServerState::down;
     s.stopped_at = schedule.now();
@@ -222,7 +224,7 @@ void World::point_at(int node, std::optional<int> upstream, std::function<void(b
 void World::end_receiver(int node, unsigned life, Time give_up_at, std::function<void(bool)> done) {
     auto& s = server(node);
     if (s.life != life || s.state != ServerState::up || s.primary) return done(false);
-    if (s.waits_for_wal()) {
+    if (s.waits_for_wal() || s.garbled == s.replayed) {
         if (s.streams_from != s.upstream) s.streams_from.reset();
         return done(true);
     }
@@ -250,6 +252,7 @@ void World::promote_server(int node) {
             promoted.primary = true;
             promoted.standby_signal = false;
             promoted.upstream.reset();
+            if (promoted.garbled) promoted.wal.resize(*std::exchange(promoted.garbled, std::nullopt));
             promoted.replayed = promoted.wal.size();
             promoted.history.push_back({promoted.timeline, lsn_of(promoted.wal.size())});
             ++promoted.timeline.value;
@@ -338,7 +341,7 @@ void World::client(int number) {
 
 void World::try_write(int, int node) {
     auto& s = server(node);
-    if (!s.writable() || s.logins_fail || host(node).paused > 0 || !host(node).on) return;
+    if (!s.writable() || s.logins_fail || !s.serves() || host(node).paused > 0 || !host(node).on) return;
     const auto row = next_row_++;
     s.wal.push_back(row);
     const auto set = waits_of(s.waits_by, nodes());

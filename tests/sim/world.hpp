@@ -251,7 +251,7 @@ class World {
     void found_by_agent(int node, unsigned life, Time within);
     void heal();
     void abandon(int node, Abandoned how);
-    void jam_server(FaultKind kind, int node);
+    void jam_server(const Fault& fault, int node);
     void await_commits();
     Time longest_recovery() const;
     void check_guarantee();

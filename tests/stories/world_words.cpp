@@ -99,6 +99,7 @@ const std::map<std::string, Plain, std::less<>>& plain_words() {
          }},
         {"nofailover", [](Line& line) { line.policy.nofailover = true; }},
         {"rewinding", [](Line& line) { line.node.host.rewinding = true; }},
+        {"waits_for_wal", [](Line& line) { line.node.truth.waits_for_wal = true; }},
         {"orphaned", [](Line& line) { line.node.host.orphaned = true; }},
         {"history",
          [](Line& line) {
@@ -306,6 +307,10 @@ const KeyedWords& server_words() {
          [](Line& line, const std::string& value) {
              inventory(line.node).wal_bytes = line.words.bytes(value);
              inventory(line.node).wal_files = line.words.bytes(value) >> 24;
+         }},
+        {"xid_age",
+         [](Line& line, const std::string& value) {
+             inventory(line.node).wraparound = {"transaction", "shop", std::stoll(value), ""};
          }},
         {"slot", add_slot},
         {"logical_slot",

@@ -5,6 +5,7 @@
 #include "commands/restart.hpp"
 #include "config/load.hpp"
 #include "failover/manual_checks.hpp"
+#include "model/json_reader.hpp"
 #include "model/request_expiry.hpp"
 #include "operation/command_lock.hpp"
 #include "operation/planned_coordinator.hpp"
@@ -12,6 +13,7 @@
 #include "operation/worker_host.hpp"
 #include "output/units.hpp"
 #include "postgres/protocol.hpp"
+#include "server/alter_system.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -40,7 +42,25 @@ class PlannedTasks final : public operation::PlannedCoordinator {
     bool has_other_worker() const override { return operation::is_worker_needed(config().state_dir); }
 
     std::string state_before(const operation::PlannedStep& step) override {
-        return step.kind == operation::PlannedStepKind::restart ? start_time_of(step.node) : "";
+        if (step.kind == operation::PlannedStepKind::restart) return start_time_of(step.node);
+        if (operation_.kind != OperationKind::rolling_restart || config().find(step.node) == nullptr) return "";
+
+        auto primary = connection_to(step.node);
+        return nlohmann::json(servers_.run(server::waiting_settings(primary)).value_or(server::Parameters{})).dump();
+    }
+
+    server::ServerConnection connection_to(const NodeName& node) {
+        return {servers_.executor(), servers_.resolver(), config().reach(*config().find(node)), node.str(),
+                config().command_timeout};
+    }
+
+    // In a rolling restart, the former primary must be back with its new settings.
+    Result<void> verify_restart(const operation::PlannedStep& switchover) {
+        if (operation_.kind != OperationKind::rolling_restart) return {};
+        if (auto back = wait_until_back(switchover.node); !back || switchover.before.empty()) return back;
+
+        auto former = connection_to(switchover.node);
+        return servers_.run(verify_new_settings(former, read_json(switchover.before).get<server::Parameters>()));
     }
 
     Detail execute(const operation::PlannedStep& step) override {
@@ -111,6 +131,8 @@ class PlannedTasks final : public operation::PlannedCoordinator {
         if (primary != step.node) {
             if (to && primary != *to)
                 return fail(ErrorCode::refused, primary.str() + " has become the primary meanwhile", "pgcm switchover");
+            if (has_session(*cluster_.view().find(primary), agent_session(step.node)))
+                if (auto restarted = verify_restart(step); !restarted) return fail(restarted.error());
             // Without a target, the aim was to move the primary away, and its host may be down.
             cluster_.wait_until(config().policy.follow_check_after, [&](const View& view) {
                 return streams(*view.find(step.node), *view.find(primary), config().policy);
@@ -125,8 +147,7 @@ class PlannedTasks final : public operation::PlannedCoordinator {
         });
         const auto done = switch_over(config(), {.to = to ? std::optional{*to} : std::nullopt});
         if (!done) return fail(done.error());
-        if (operation_.kind == OperationKind::rolling_restart)
-            if (auto back = wait_until_back(step.node); !back) return fail(back.error());
+        if (auto restarted = verify_restart(step); !restarted) return fail(restarted.error());
         cluster_.probe();
         return cluster_.primary().value_or(NodeName{}).str() + " is the primary";
     }

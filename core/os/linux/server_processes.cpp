@@ -143,8 +143,10 @@ ServedDirectory::ServedDirectory(std::string real_path) : path(std::move(real_pa
 bool is_server_process(int pid, const ServedDirectory& directory) {
     if (!is_postgres(pid)) return false;
     const auto process = facts_of(ProcPath{pid, ""}.c_str()), place = facts_of(ProcPath{pid, "cwd"}.c_str());
-    if (!process || !place || process->stx_uid != place->stx_uid) return false;
-    if (directory.inode != 0 && place->stx_ino == directory.inode && device_of(*place) == directory.device) return true;
+    // XFS tells nothing of its files once it has shut down.
+    if (!process || (place && process->stx_uid != place->stx_uid)) return false;
+    if (place && directory.inode != 0 && place->stx_ino == directory.inode && device_of(*place) == directory.device)
+        return true;
     // Of a directory that was removed or replaced the path still tells, to those who share it.
     return Link{pid, "cwd"}.target() == directory.path && in_our_mount_namespace(pid);
 }

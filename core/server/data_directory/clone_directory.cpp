@@ -211,6 +211,13 @@ Result<int> discard_old(const ServerFiles& place, bool keep_first) {
     return static_cast<int>(found->size());
 }
 
+Result<void> keep_old(const ServerFiles& place) {
+    const auto found = old_directories(real_place(place.data_dir));
+    if (!found) return fail(found.error());
+    const auto kept = side_copy_path(place, suspect_copy);
+    return found->empty() || exists(kept).value_or(false) ? Result<void>{} : rename_durably(found->front(), kept);
+}
+
 std::string side_copy_path(const ServerFiles& place, const std::string& name) {
     return copy_path(real_place(place.data_dir), name);
 }

@@ -51,6 +51,10 @@ Result<bool> finish_swap(const ServerFiles& place);
 // Removes the old directories. With `keep_first`, the oldest stays: it holds the data from before the first attempt.
 // Gives back how many were removed.
 Result<int> discard_old(const ServerFiles& place, bool keep_first);
+// Makes the first of them the side copy `suspect_copy`, unless there is one: a fault that recurs must not fill the
+// disk.
+inline constexpr const char* suspect_copy = "suspect";
+Result<void> keep_old(const ServerFiles& place);
 
 // A restore keeps whole copies under names of its own, which no rejoin removes: DATA_DIR.pgcm-NAME.
 std::string side_copy_path(const ServerFiles& place, const std::string& name);

@@ -304,6 +304,9 @@ asio::awaitable<Result<bool>> DataDirectory::finish_swap() {
 asio::awaitable<Result<int>> DataDirectory::discard_old(bool keep_first) {
     return call(long_change(), server::discard_old, files(), keep_first);
 }
+asio::awaitable<Result<void>> DataDirectory::keep_old() {
+    return call(change(), server::keep_old, files());
+}
 asio::awaitable<Result<void>> DataDirectory::empty_in_place() {
     return call(long_change(), server::empty_in_place, files());
 }

@@ -77,6 +77,7 @@ class DataDirectory {
     asio::awaitable<Result<void>> swap_in();
     asio::awaitable<Result<bool>> finish_swap();
     asio::awaitable<Result<int>> discard_old(bool keep_first);
+    asio::awaitable<Result<void>> keep_old();
     asio::awaitable<Result<void>> empty_in_place();
 
     asio::awaitable<Result<std::vector<std::string>>> unarchived_wal(std::optional<TimelineSwitch> fork);

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "os/files.hpp"
+#include "os/host.hpp"
 #include "os/invocation.hpp"
 #include "os/server_processes.hpp"
 #include "postgres/timeline_history.hpp"
@@ -33,6 +34,11 @@ std::vector<int> left_of(const ServedDirectory& directory) {
     return left;
 }
 
+// Those of another user are hidden, and so is that user's directory.
+bool can_see_processes(const std::string& data_dir) {
+    return owner_name(data_dir) == user_name() || refusal(data_dir, to_read) == std::errc::io_error;
+}
+
 void look_at_processes(LocalHost& host, const std::string& data_dir) {
     const auto file = read_postmaster_file(data_dir);
     if (!file) note(host, file.error().what);
@@ -47,7 +53,7 @@ void look_at_processes(LocalHost& host, const std::string& data_dir) {
     if (named || !processes.empty())
         host.process = Process::running;
     else
-        host.process = file ? Process::stopped : Process::unknown;
+        host.process = file || can_see_processes(data_dir) ? Process::stopped : Process::unknown;
 }
 
 DataDirectoryRole role_of(LocalHost& host, const std::string& data_dir) {

@@ -216,6 +216,8 @@ Done Rejoin::by_clone_beside() {
         {"swap", "replace the data directory with the clone", [this] { return data().swap_in(); }},
         {"unmark", "mark the data directory as usable", [this] { return data().clear_rewinding(); }},
     };
+    if (request_.keeps_old_data)
+        replace.emplace_back("keep_old", "set the old data directory aside", [this] { return data().keep_old(); });
     if (done) done = co_await runner_.run(std::move(replace));
     if (!done) co_return done;
     done = co_await start_clone();

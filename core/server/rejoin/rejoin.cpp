@@ -124,6 +124,8 @@ asio::awaitable<std::string> Rejoin::against_clone(RejoinMethod method) {
     const bool own_command = !settings().commands.basebackup.empty();
     if (method == RejoinMethod::basebackup && !own_command && survey_.missing.contains("pg_basebackup"))
         co_return "there is no pg_basebackup in " + settings().bin_dir;
+    if (settings().in_place && request_.keeps_old_data)
+        co_return "no other standby shows that the primary is sound, and rejoin.in_place would delete this copy";
     // Emptied, such a directory would still not be empty.
     const bool own_removal = own_command && !settings().commands.remove_dirs.empty();
     if (settings().in_place && !own_removal && !survey_.mount_point.empty())

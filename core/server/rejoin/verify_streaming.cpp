@@ -2,7 +2,7 @@
 
 #include <cstdlib>
 
-#include "failover/stuck_server.hpp"
+#include "failover/service.hpp"
 #include "server/recovery_progress.hpp"
 #include "server/rejoin/rejoin.hpp"
 
@@ -42,7 +42,8 @@ asio::awaitable<void> Rejoin::ask_local(ServerConnection& local, Ends& ends) {
         ends.trouble = rows.error().message;
         // Starting up, or no hot standby: it replays, and nobody can see how far.
         ends.starting = rows.error().sqlstate == "57P03";
-        ends.damaged = failover::is_system_error(rows.error().sqlstate);
+        ends.damaged =
+            !rows.error().sqlstate.empty() && failover::is_server_fault(rows.error().sqlstate, rows.error().message);
         ends.local = ends.starting ? End::hidden : End::no;
         co_return;
     }

@@ -65,7 +65,7 @@ TEST_F(AgentReports, ListTheWitnessesWithoutALogin) {
     seen_by_b.witnesses[1].reach = Reach::rejecting;
     seen_by_b.witnesses[2].reach = Reach::unknown;
     seen_by_b.witnesses[3].reach = Reach::silent;
-    const auto message = with_unreachable_witnesses("rules", seen_by_b);
+    const auto message = with_failed_logins("rules", seen_by_b);
     EXPECT_EQ(message, "rules | no_login=1,3");
 
     cluster.a().rules[agent_session(called("b"))] = message;

@@ -48,13 +48,15 @@ inline Observation full_primary() {
     node.read_only = true;
     node.commit_wait = 7000ms;
     node.started_at = noon;
-    node.restart_pending = node.restores = true;
+    node.restart_pending = node.restores = node.waits_for_wal = true;
+    node.last_commit = 5000000000;
     node.rules = {{"pgcm-agent/p1", "sync.mode=off"}};
     node.vote = Vote{name("p3"), false, 7, 1500ms, 10s, true};
     node.history = {{Timeline{1}, Lsn{0x5000000}}, {Timeline{2}, Lsn{0x6000000}}};
     node.inventory = Inventory{
         base - 5min, std::numeric_limits<std::uint64_t>::max(), 16777216, 3,
         std::vector{Slot{"pgcm_p2", true, true, Lsn{7}, 1024, "reserved"}, Slot{"logical", false, false, {}, {}, {}}}};
+    node.inventory->wraparound = Wraparound{"multixact", "shop", 1500000000, "the slot logical"};
     return node;
 }
 
@@ -151,6 +153,7 @@ inline View full_view() {
                           WallTime{milliseconds{1764158400123}}};
     view.host->acknowledged = Progress{5, Lsn{0x5000148}};
     view.host->orphaned = true;
+    view.host->service_fault = ServiceFault{base - 3s, true, "3D000", "no database"};
     return view;
 }
 
@@ -198,6 +201,11 @@ inline State full_state() {
     state.starts_in_vain = 2;
     state.parted_from = name("p3");
     state.locked_out = true;
+    state.remedies = {WallTime{1764158400s}, WallTime{1764158460s}};
+    state.failing_since = state.committed_at = state.replay_stalled_since = state.standby_restarted_at = base - 7s;
+    state.last_commit = 812;
+    state.stalled_replay = Lsn{0x5000148};
+    state.follows_in_vain = 1;
     state.sole_primary_seen_at = state.led_since;
     state.promoted_itself = Timeline{3};
     state.vetoed = "not \"now\"";
@@ -229,6 +237,7 @@ inline Policy full_policy() {
     policy.failover_after = 0ms;
     policy.suspect_after = 258ms;
     policy.sick_after = 259ms;
+    policy.has_default_sick_after = policy.has_default_start_timeout = true;
     policy.conflict_after = 252ms;
     policy.primary_start_timeout = 253ms;
     policy.follow_check_after = 254ms;

@@ -1,0 +1,45 @@
+#include "failover/libraries.hpp"
+
+#include <algorithm>
+#include "failover/manual_checks.hpp"
+#include "failover/promises.hpp"
+#include "model/agent_status.hpp"
+#include "model/alert.hpp"
+
+namespace pgcm::failover {
+
+static bool reports_alert(AlertCode code, const NodeName& node, const View& view) {
+    const auto item = " alert=" + std::string{name_of(code)};
+    return std::ranges::any_of(status_messages(node, view),
+                               [&](std::string_view message) { return message.find(item) != std::string_view::npos; });
+}
+
+bool has_other_libraries(const NodeName& node, const View& view) {
+    return reports_alert(AlertCode::libraries_differ, node, view);
+}
+
+// Rewinds and clones would spread the damage of one that would not start.
+static bool is_sound(const NodeName& node, const View& view, const Policy& policy) {
+    return !has_other_libraries(node, view) && !reports_alert(AlertCode::start_would_fail, node, view) &&
+           word_of(node, view, policy).value_or(Word{}).sick != Sickness::not_serving;
+}
+
+bool yields_to_sound_standby(const Observation& node, const View& view, const State& state, const Policy& policy) {
+    // Without a lease, agents that disagree about this could promote two nodes.
+    if (policy.quorum != Quorum::majority || is_sound(node.node, view, policy)) return false;
+    if (const auto* asked = asked_of_the_lost(view, state); asked != nullptr && asked->to == node.node) return false;
+
+    const auto timeout = policy.failover_after + policy.lease_ttl + policy.follow_check_after;
+    if (view.at >= state.no_primary_since.value_or(view.at) + timeout) return false;
+    return std::ranges::any_of(view.nodes, [&](const Observation& other) {
+        return accepts_as(Role::standby, other) && other.timeline == node.timeline &&
+               word_of(other.node, view, policy) && !policy.find(other.node)->nofailover &&
+               is_sound(other.node, view, policy);
+    });
+}
+
+bool needs_forced_switchover(const Observation& target, const Observation& primary, const View& view) {
+    return has_other_libraries(target.node, view) && !has_other_libraries(primary.node, view);
+}
+
+}  // namespace pgcm::failover

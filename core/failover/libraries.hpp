@@ -1,0 +1,14 @@
+#pragma once
+// A node whose collations or extensions do not match the data (PROTOCOL.md, "Libraries that differ"). Pure.
+#include "model/state.hpp"
+#include "model/view.hpp"
+
+namespace pgcm::failover {
+
+bool has_other_libraries(const NodeName& node, const View& view);
+// It acts as nofailover, because its libraries differ or it does not serve, and a sound standby can catch up with it.
+bool yields_to_sound_standby(const Observation& node, const View& view, const State& state, const Policy& policy);
+// A switchover to it would begin the harm.
+bool needs_forced_switchover(const Observation& target, const Observation& primary, const View& view);
+
+}  // namespace pgcm::failover
