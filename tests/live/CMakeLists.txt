@@ -46,6 +46,8 @@ set(mixed_releases NEEDS hosts COMMAND ${PGCM_PYTHON} -B ${live}/mixed_releases_
 pgcm_live_test(mixed_releases GROUP liveness ${mixed_releases} MixedReleases Downgrade)
 pgcm_live_test(latest_release GROUP backup ${mixed_releases} LatestRelease)
 
+pgcm_live_files(unlisted unlisted_faults NEEDS root)
+
 pgcm_live_files(rejoin own_files rejoin_power NEEDS root)
 pgcm_live_test(removal GROUP rejoin NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
 

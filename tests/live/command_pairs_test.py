@@ -61,11 +61,12 @@ class CommandPairs(PooledCluster):
         first = self.begin("pause")
         self.stop_with_lock(first)
         postmasters = [node.postmaster() for node in self.cluster]
-        signal_all(postmasters, signal.SIGSTOP)
-        second = self.begin("alter", self.standbys[0].name, "priority=7")
-        time.sleep(1.5)  # longer than its first probe
-        signal_all(postmasters, signal.SIGCONT)
-        self.assertEqual(second.wait(60), 6, second.stderr.read())
+        for seconds in (1.5, 2.5, 3.5, 4.5):  # one of them ends just after the probe of the lock
+            signal_all(postmasters, signal.SIGSTOP)
+            second = self.begin("alter", self.standbys[0].name, "priority=7")
+            time.sleep(seconds)
+            signal_all(postmasters, signal.SIGCONT)
+            self.assertEqual(second.wait(60), 6, second.stderr.read())
         self.assertEqual(self.state(), before)
 
     def test_2_rolling_restart_whose_command_is_gone(self):
@@ -75,6 +76,12 @@ class CommandPairs(PooledCluster):
         for words in (["switchover", "--yes"], ["pause"], ["restart", "p3", "--yes"]):
             self.assertIn("in progress: rolling restart", self.pgcm(*words, code=6).err)
         self.pgcm("operation", "--wait")
+
+    def test_2_plans_warn_of_unlogged_tables(self):
+        self.primary.sql("CREATE UNLOGGED TABLE cache (i int)")
+        self.addCleanup(self.primary.sql, "DROP TABLE cache")
+        for words in (["switchover"], ["restart", "--rolling"], ["maintenance", self.primary.name]):
+            self.assertIn("empties the unlogged tables in postgres", self.pgcm(*words, "--dry-run").out)
 
     def test_3_rebuild_in_a_pause_and_an_old_request(self):
         standby = self.standbys[-1]

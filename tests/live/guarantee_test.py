@@ -51,7 +51,7 @@ class Evidence(DefaultCluster):
         return self.cluster.pgcm(self.primary, "elect", "--without", node.name, "--json")
 
     def test_1_a_healthy_cluster_survives_each_loss(self):
-        self.wait_for_promises()
+        self.wait_for_promises(self.standbys[0])  # whose status is read
         self.assertEqual(self.guarantee()["failover_after_ms"], 500)
         self.assertRegex(self.guarantee()["text"],
                          r"^any 1 of 3 nodes may fail; no acknowledged commit is lost; failover after about ")
@@ -170,7 +170,8 @@ class Evidence(DefaultCluster):
         hba = server.data / "pg_hba.conf"
         original = hba.read_text()
         # All agents connect from 127.0.0.1, so only sessions that exist can tell them apart.
-        hba.write_text("host all pgcm all reject\n" + re.sub(r"# (BEGIN|END) pgcm.*", "", original))
+        hba.write_text("# pgcm: no block\nhost all pgcm all reject\n"
+                       + re.sub(r"# (BEGIN|END) pgcm.*", "", original))
         server.sql("SELECT pg_reload_conf()")
         server.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
                    f"WHERE application_name LIKE 'pgcm-%/{locked_out.name}%'")

@@ -51,9 +51,9 @@ class Scenario(unittest.TestCase):
             writer.wait_rows(5, new)
         return new
 
-    def wait_for_promises(self):
+    def wait_for_promises(self, server=None):
         """Agents that have just started fail over by the lease."""
-        until("all agents use promises", lambda: len(self.cluster.nodes) == self.cluster.primary().value(
+        until("all agents use promises", lambda: len(self.cluster.nodes) == (server or self.cluster.primary()).value(
             "SELECT count(*) FROM pg_stat_activity WHERE usename = 'pgcm' AND query LIKE '%| promises%'"))
 
     def assert_promoted_once(self, primary, timeline_before):

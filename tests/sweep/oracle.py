@@ -25,6 +25,7 @@ MOST_REPEATS, REPEAT_WINDOW = 12, 30
 # Commands that only show something, or that give up data or a host.
 NO_REMEDY = re.compile(r"history|elect|probe|check|list|join|recover|remove|--force|strict|--addresses|operation$"
                        r"|[A-Z]{4}")
+FIRST_ALERTS = ("operation_planned", "not_serving", "server_exited")  # causes, of which others are effects
 STOPS_PRIMARY = re.compile(r'action="(give_way|fence|stop)" step="begins"')
 
 
@@ -85,23 +86,23 @@ class Oracle:
                          f"no commit, and no critical alert with a node and a command: {summary(status)}")
 
     def check_failover(self):
-        if self.site.command or self.clients.rows[-1].node == self.primary.name:
+        if self.site.command:
             return
-        self.require(4, self.primary in self.struck, "a primary that was not struck was replaced")
-        stops = [at for at, text in timed_lines(self.primary, self.began) if STOPS_PRIMARY.search(text)]
-        if not stops:
-            return
-        errors = [at for at, node, _ in self.clients.errors if node == self.primary.name and self.began < at < stops[0]]
-        last = max(row.acknowledged for row in self.clients.rows if row.node == self.primary.name)
-        self.require(4, errors or last < stops[0], "a primary was replaced while its clients committed")
+        name, rows = self.primary.name, self.clients.rows
+        self.require(4, rows[-1].node == name or self.primary in self.struck, "a sound primary was replaced")
+        stop = next((at for at, text in timed_lines(self.primary, self.began) if STOPS_PRIMARY.search(text)), 0)
+        commits = [row for row in rows if row.node == name and max(stop - 1, self.began) < row.sent < stop]
+        errors = [at for at, node, _ in self.clients.errors if node == name and stop - 1 < at < stop]
+        self.require(4, errors or len(commits) < 3, "a primary was stopped while its clients committed")
 
     def check_promise(self, status):
         losses = status.get("guarantee", {}).get("losses", [])
         promised = [loss for loss in losses if loss["primary"] and loss["outage_ms"] is not None]
         if status.get("verdict") == "healthy" and self.site.pooler:
             self.require(3, wait(self.site.pooler.writes_to, SLACK), "healthy, but the pooler takes no write")
-        # The loss of a sound host shows the most, and that of the primary more than a standby's.
-        sound = [loss for loss in promised if self.site.host(loss["lost"]) not in self.struck] or promised
+        # A reboot of the struck host would only cure it.
+        sound = [loss for loss in promised if self.site.host(loss["lost"]) not in self.struck]
+        sound = sound or (promised if len(self.struck) > 1 else [])
         if not sound:
             return
         loss = self.site.dice.choices(sound, [3 if one["lost"] == status["primary"] else 1 for one in sound])[0]
@@ -121,14 +122,19 @@ class Oracle:
         tried = set()
         while not wait(self.is_healthy, HEALING, pause=2):
             status = self.told_status()
-            remedies = [(command, alert["node"]) for alert in status.get("alerts", [])
+            alerts = sorted(status.get("alerts", []), key=lambda alert: alert["code"] not in FIRST_ALERTS)
+            remedies = [(command, alert["node"]) for alert in alerts
                         for command in re.findall(r"`((?:pgcm|systemctl) [^`]*)`", alert["text"])
                         if not NO_REMEDY.search(command) and (command, alert["node"]) not in tried]
             if not self.require(5, remedies and len(tried) < 2, f"not healthy after {tried}: {summary(status)}"):
                 return
             command, name = remedies[0]
             tried.add(remedies[0])
-            self.site.obey(command, self.site.cluster.nodes.get(name, self.primary))
+            cluster = self.site.cluster
+            if "rebuild" in command and name == status["primary"] and ("pgcm switchover", name) in remedies:
+                self.site.obey("pgcm switchover", cluster[name])
+            for node in cluster if "--abandon" in command else [cluster.nodes.get(name, self.primary)]:
+                self.site.obey(command, node)
 
     def at_end(self):
         """The clients have stopped."""

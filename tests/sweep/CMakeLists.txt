@@ -1,0 +1,2 @@
+# A sample. tests/sweep/run takes any seeds.
+pgcm_test(sweep GROUP sweep NEEDS root TIMEOUT 2400 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run 1-80 PROPERTIES RUN_SERIAL TRUE)
