@@ -29,10 +29,10 @@ constexpr std::string_view activity_sql = R"(SELECT age('3'::xid), txid_snapshot
 constexpr std::string_view commit_sql = R"(SELECT set_config('synchronous_commit', 'local', false),
   set_config('lock_timeout', '1s', false), lo_unlink(lo_creat(-1)))";
 
-// Those with the most writes come first. A name in another encoding could not be read.
-constexpr std::string_view busiest_databases_sql = R"(SELECT datname FROM pg_database
+// Those with the most writes come first. A name in another encoding could not be read, and a login trigger may write.
+constexpr std::string_view busiest_databases_sql = R"(SELECT datname FROM pg_database d
  WHERE datallowconn AND NOT datistemplate AND datname <> current_database() AND datname ~ '^[ -~]+$'
-   AND has_database_privilege(oid, 'CONNECT')
+   AND has_database_privilege(oid, 'CONNECT') AND NOT to_jsonb(d) @> '{"dathasloginevt": true}'
  ORDER BY pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid) DESC, oid LIMIT )";
 
 bool is_unanswered(const postgres::Failure& failure) {

@@ -7,9 +7,11 @@
 namespace pgcm::server {
 
 asio::awaitable<Result<std::vector<Database>>> site_databases(ServerConnection& server) {
-    // Names are read as bytes: each is in the encoding of the database in which it was created.
+    // Names are read as bytes: each is in the encoding of the database in which it was created. A login trigger may
+    // write.
     const auto table = co_await server.get("list the databases of", R"(
-SELECT encode(replace(datname, '\', '\\')::bytea, 'hex'), oid, has_database_privilege(oid, 'CONNECT') FROM pg_database
+SELECT encode(replace(datname, '\', '\\')::bytea, 'hex'), oid,
+       has_database_privilege(oid, 'CONNECT') AND NOT to_jsonb(d) @> '{"dathasloginevt": true}' FROM pg_database d
  WHERE datallowconn AND NOT datistemplate AND datconnlimit <> -2 AND datname <> 'pgcm' ORDER BY oid)");
     if (!table) co_return fail(table.error());
 
