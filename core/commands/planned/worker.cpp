@@ -1,6 +1,7 @@
 #include "commands/planned/worker.hpp"
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "commands/restart.hpp"
 #include "config/load.hpp"

@@ -1,5 +1,7 @@
 #include "failover/service.hpp"
 
+#include <cstring>
+
 #include "failover/agent_reports.hpp"
 #include "failover/alerts.hpp"
 #include "failover/outlook.hpp"
