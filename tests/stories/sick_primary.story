@@ -19,10 +19,11 @@ at 1s ask a: set_sync_names a '*'
   says sick=disk_unwritable
   look again in 30s
 at 1s alerts a: degraded
-    critical  disk_unwritable  a  message 'no space is left'
-    warning   sync_degraded    a  synchronous 0, wanted 1, names ''
-    warning   disk_unwritable  b
-    warning   answers_late     c
+    critical  disk_unwritable      a  message 'no space is left'
+    warning   sync_degraded        a  synchronous 0, wanted 1, names ''
+    warning   disk_unwritable      b
+    warning   answers_late         c
+    warning   failover_impossible  a  rule not_serving, about b
 at 32s ask a: set_sync_names a '*'
     primary_healthy       a
     primary_sick          a  why disk_unwritable
