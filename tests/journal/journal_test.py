@@ -33,6 +33,9 @@ class Pen:
         first = json.loads(SAMPLE.read_text())
         first["decision"]["election"] = None  # smaller records, so that the files hold more decisions
         del first["view"]["copies"]
+        for node in first["view"]["nodes"]:
+            for absent in [key for key, value in node.items() if value is None]:
+                del node[absent]
         self.gone = copy.deepcopy(first)
         self.back = first
         lost = self.gone["view"]["nodes"][0]
