@@ -14,6 +14,10 @@ class Case(namedtuple("Case", "fault place layout moment")):
     def __str__(self):
         return ":".join([self.fault.name, *self[1:]])
 
+    @property
+    def size(self):
+        return 3 if self.layout == "three" else 2
+
     @classmethod
     def named(cls, name):
         """The layout and the moment may be left out."""

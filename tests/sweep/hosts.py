@@ -19,7 +19,7 @@ from etcd_cluster import EtcdLease
 from newer_servers import bin_dir
 from pooler import Poolers
 from processes import signal_all
-from volume_cluster import VolumeCluster
+from template import CopiedCluster
 from waiting import until
 from witness_server import WitnessVote
 
@@ -31,20 +31,22 @@ def say(*words):
 
 
 class Site:
-    def __init__(self, case):
+    def __init__(self, case, templates):
         self.dice, self.off, self.ending = random.Random(str(case)), set(), threading.Event()
         self.power, self.command, self.restored_to = threading.RLock(), None, None
         self.third = Etcd.on_loopback("127.251.0", size=1) if case.layout == "etcd" else None
         parts = {"three": [], "witness": [WitnessVote()], "etcd": [EtcdLease(etcd=self.third)]}[case.layout]
-        cluster = self.cluster = VolumeCluster(*parts, *[Poolers(1)] * (case.place == "pooler"))
-        cluster.watch_options = ()
-        cluster.set_up(3 if case.layout == "three" else 2)
+        cluster = self.cluster = CopiedCluster(*parts, *[Poolers(1)] * (case.place == "pooler"))
+        if case.layout == "etcd":
+            cluster.set_up(2)
+        else:
+            cluster.load(templates, case.size)
         self.third = self.third or getattr(cluster, "witness", None)
         self.pooler = cluster.poolers[0] if case.place == "pooler" else None
         self.part = self.pooler or self.third
 
-        cluster.healthy().sql("CREATE EXTENSION amcheck; CREATE TABLE ledger (id int PRIMARY KEY);"
-                              "INSERT INTO ledger SELECT generate_series(1, 2000)", 30)
+        self.settle().sql("CREATE EXTENSION amcheck; CREATE TABLE ledger (id int PRIMARY KEY);"
+                          "INSERT INTO ledger SELECT generate_series(1, 2000)", 30)
         if case.place == "repository" or case.moment in ("backup", "restore"):
             repository = cluster.dir / "repository"
             repository.mkdir()
@@ -55,8 +57,7 @@ class Site:
 
     def settle(self):
         """Returns the primary."""
-        self.checkpoint()
-        until("a host may fail", lambda: self.status().get("guarantee", {}).get("tolerated_failures"))
+        until("a host may fail", lambda: self.status().get("guarantee", {}).get("tolerated_failures") or time.sleep(3))
         return self.cluster.healthy()
 
     # --- for the faults

@@ -1,7 +1,7 @@
 """Runs one case, in namespaces of its own, and prints its result as the last line."""
 import json
-import os
 import sys
+from pathlib import Path
 
 from cases import Case
 from cluster import guard
@@ -9,10 +9,11 @@ from faults import NoEffect
 from hosts import SQL_ERRORS, Site, say
 from kept_logs import keep_logs
 from oracle import Oracle
+from waiting import until
 
 
 def try_case(case, site):
-    primary = site.cluster.healthy()
+    primary = site.settle()
     standbys = [node for node in site.cluster if node is not primary]
     nodes = {"standby": [site.dice.choice(standbys)], "all": list(site.cluster)}.get(case.place, [primary])
     struck = {"catalog": list(site.cluster), "witness": [site.third], "etcd": [site.third], "pooler": [],
@@ -24,7 +25,8 @@ def try_case(case, site):
             next(script, None)
 
     with site.application:
-        site.settle()
+        site.checkpoint()
+        until("a commit", lambda: site.application.rows)
         try:
             advance()
             site.begin(case.moment, primary, site.dice.choice(standbys))
@@ -46,10 +48,9 @@ def try_case(case, site):
 
 
 def main():
-    assert os.getppid() == 1, "tests/sweep/run starts this"
     guard(seconds=600)
-    case = Case.named(sys.argv[1])
-    site, result = Site(case), {}
+    case = Case.named(sys.argv[2])
+    site, result = Site(case, Path(sys.argv[1])), {}
     try:
         result = try_case(case, site)
     finally:
