@@ -119,8 +119,13 @@ const TriedSwitchover* stopped_for(const DecisionContext& context) {
     return tried && tried->ended_at && *tried->ended_at >= context.down_since() ? &*tried : nullptr;
 }
 
+bool has_start_failed(const State& state) {
+    return state.not_before.contains(std::string(name_of(ActionKind::start)));
+}
+
 // The primary stopped for a switchover, and its target did not take over.
 bool comes_back(const DecisionContext& context) {
+    if (has_start_failed(context.state)) return false;
     const auto* tried = stopped_for(context);
     return tried != nullptr && !tried->why.empty() && (context.under_lease() || context.view.at < too_late(context));
 }
@@ -212,13 +217,19 @@ bool hands_lease_over(DecisionContext& context, nanoseconds patience) {
     return true;
 }
 
-// The server is down for certain, and will be no primary here by itself: the others get the votes. What can be started
+// The server is down, and will be no primary here by itself: the others get the votes. What can be started
 // as one is left to start_under_lease().
 void lets_lease_go(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const bool stopped =
         view.host && view.host->process == Process::stopped && view.host->looked_at >= context.down_since();
-    if (!context.under_lease() || !stopped) return;
+    if (!context.under_lease()) return;
+    if (!stopped) {
+        const bool is_out_of_sight = !state.serving_since && view.host && view.host->process == Process::unknown;
+        if (is_out_of_sight && view.at >= context.down_since() + policy.primary_start_timeout)
+            wish(context, LeaseWishKind::none);
+        return;
+    }
     const auto role = view.host->directory_role;
     const bool is_unreadable = role == DataDirectoryRole::unknown;
     // So is a server whose disk hangs or fails.
@@ -240,8 +251,7 @@ void wait_as_standby(DecisionContext& context) {
 void start_under_lease(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const bool restarts = restarts_after_crash(view, state, policy) && !is_unfit(view, state);
-    const bool start_has_failed = state.not_before.contains(std::string(name_of(ActionKind::start)));
-    const auto timeout = start_has_failed ? failed_start_timeout(policy) : policy.primary_start_timeout;
+    const auto timeout = has_start_failed(state) ? failed_start_timeout(policy) : policy.primary_start_timeout;
     const nanoseconds patience = restarts ? timeout : 0ms;
     if (hands_lease_over(context, patience)) return;
     // One failed probe does not prove that nobody can take over. Behind a lossy link no number of them does, so there

@@ -8,6 +8,7 @@
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
+#include "failover/service.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
@@ -173,8 +174,11 @@ bool gave_up_on(const DecisionContext& context) {
     if (local.reach == Reach::accepting || alive || !state.local_down_since) return false;
     const auto since = *std::max({state.local_down_since, state.local_started_at, state.committed_at});
     // What does not even stop, after it gave way, is not waited for.
-    const auto patience = state.gave_way && hangs ? 0ms : policy.primary_start_timeout;
-    return view.at >= since + patience;
+    if (state.gave_way && hangs) return view.at >= since;
+    // An agent that cannot inspect its server will not start it either.
+    const bool is_blind = policy.managed && local.reach == Reach::refused && view.host &&
+                          view.host->process == Process::unknown && !hangs;
+    return view.at >= since + (is_blind ? failed_start_timeout(policy) : policy.primary_start_timeout);
 }
 
 // From when on each voter beside the local server has a vote that counts for the primary, in order.

@@ -65,11 +65,15 @@ static bool was_just_promoted(const View& view, const State& state, const Policy
     return is_own_promotion && state.serving_since && view.at < *state.serving_since + policy.probe_timeout;
 }
 
-// These depend on this agent's clock, so they are not part of a decision, which the journal must reproduce.
+// These depend on this agent's clock and memory, so they are not part of a decision, which the journal must reproduce.
 Word Failover::with_timed_items(Word word, const View& view) {
     word.remedies = state_.remedies;
     if (!lease_) return word;
 
+    // The first failure may have been a part of the cure, as a restart for a hung restore_command is.
+    const auto promotion = failures_.find(std::string{name_of(ActionKind::promote)});
+    if (state_.no_primary_since && promotion != failures_.end() && promotion->second.in_a_row > 1)
+        word.sick = Sickness::not_serving;
     if (word.promises && was_just_promoted(view, state_, policy_)) word.promotes = state_.asked;
     word.proxy_vote = proxy_voter_.vote();
     const auto term = lease_->requested_term(view.at);

@@ -92,6 +92,22 @@ void step_down(DecisionContext& context, const ServiceFault& fault, const NodeNa
     context.decision.fence_at = context.view.at;
 }
 
+// Commits wait for a standby that has all that was sent to it, so the fault is the sender's.
+std::optional<ServiceFault> sender_fault(const Observation& local, const View& view) {
+    constexpr milliseconds patience = 5s;
+    if (!local.replicas || local.commit_wait < patience) return std::nullopt;
+
+    for (const auto& node : view.nodes) {
+        const auto sender = std::ranges::find(*local.replicas, application_name(node.node), &Replica::application_name);
+        if (sender == local.replicas->end() || !sender->sent || sender->sync_state == "async") continue;
+        const bool is_starved = node.wal_receiver && node.wal_receiver->message_age >= patience;
+        if (is_starved && node.received >= sender->sent && sender->sent < local.written)
+            return ServiceFault{local.asked_at - patience, true, "",
+                                "its WAL sender for " + node.node.str() + " sends nothing"};
+    }
+    return std::nullopt;
+}
+
 void track_commits(State& state, const View& view) {
     if (!needs_commit_evidence(state)) {
         state.last_commit = 0;
@@ -133,7 +149,7 @@ std::optional<ServiceFault> service_fault(const View& view) {
     const auto* local = view.local_node();
     if (local == nullptr || !view.host) return std::nullopt;
 
-    auto fault = view.host->service_fault;
+    auto fault = view.host->service_fault ? view.host->service_fault : sender_fault(*local, view);
     if (local->reach != Reach::accepting) {
         if (view.host->process != Process::running) return std::nullopt;
         const bool is_silent = local->reach != Reach::rejecting || local->sqlstate == cannot_connect_now;

@@ -40,6 +40,11 @@ Policy policy_of(const Setting& s, int local, const Members& members) {
     policy.primary_start_timeout = s.primary_start_timeout;
     policy.conflict_after = 2s;
     policy.sick_after = 1500ms;
+    if (s.default_patience) {
+        policy.primary_start_timeout = Policy{}.primary_start_timeout;
+        policy.sick_after = Policy{}.sick_after;
+        policy.has_default_start_timeout = policy.has_default_sick_after = true;
+    }
     policy.lease_ttl = s.ttl_of(local);
     policy.fence_margin = s.fence_margin;
     policy.trust_refused = s.trust_refused;

@@ -156,7 +156,9 @@ void Agent::look_at_host() {
         seen.orphaned = server.orphaned;
         if (seen.process == Process::running) seen.postmaster_pid = static_cast<int>(server.life);
         seen.network = Network::up;
-        if (host.disk_stuck) {
+        if (server.inspections_fail) {
+            seen.process = Process::unknown;
+        } else if (host.disk_stuck) {
             seen.disk_stalled = true;
             if (seen.process == Process::stopped) seen.process = Process::unknown;
         } else {

@@ -70,6 +70,8 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
     static const Error failed{ErrorCode::failed, "it did not work", {}};
     const auto& host = world_.host(node_);
     const bool writes = action.kind != ActionKind::promote && action.kind != ActionKind::give_way;
+    if (action.kind == ActionKind::promote && world_.server(node_).promotions_fail)
+        return step(5ms, [done] { done(&failed); });
     if (host.disk_stuck || (host.disk_full && writes)) {
         return step(world_.dice.between(200ms, 3s), [done] { done(&failed); });
     }

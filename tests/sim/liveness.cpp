@@ -29,6 +29,9 @@ void World::jam_server(const Fault& fault, int node) {
     s.damaged = s.damaged || kind == FaultKind::damage_data;
     s.logins_fail = s.logins_fail || s.damaged || kind == FaultKind::remove_shared_memory;
     s.has_other_libc = s.has_other_libc || kind == FaultKind::change_libc;
+    s.promotions_fail = s.promotions_fail || kind == FaultKind::fail_promotions;
+    s.inspections_fail = s.inspections_fail || kind == FaultKind::fail_inspections;
+    s.senders_frozen = s.senders_frozen || kind == FaultKind::freeze_senders;
     if (kind == FaultKind::garble_wal && !s.primary) s.garbled = s.wal.size();
     if (kind == FaultKind::fail_unnamed) s.fails = static_cast<Unnamed>(fault.other);
     if (s.fails == Unnamed::replicates)

@@ -66,7 +66,8 @@ Observation observe(World& world, Server& server, int number) {
         if (reads_stats) replica.state = "streaming";
         // Only where it matters: a position that moves would be news to every agent at every probe.
         if (reads_stats && world.server(i).stream_stalls)
-            replica.sent = lsn_of(server.flushed[static_cast<std::size_t>(i)] + records_a_segment);
+            replica.sent =
+                lsn_of(server.flushed[static_cast<std::size_t>(i)] + (server.senders_frozen ? 0 : records_a_segment));
         seen.replicas->push_back(std::move(replica));
     }
     if (!reads_stats) {
@@ -79,7 +80,7 @@ Observation observe(World& world, Server& server, int number) {
         constexpr std::uint64_t uncommitted_load = 40'000'000;  // piles up behind a black hole
         if (world.host(number).drops_wal) seen.written->value += uncommitted_load;
         seen.history = server.history;
-        if (world.setting.adaptive) seen.commit_wait = world.commit_wait(number);
+        if (world.setting.adaptive || server.senders_frozen) seen.commit_wait = world.commit_wait(number);
         return seen;
     }
     seen.role = Role::standby;

@@ -81,7 +81,7 @@ void World::ship(int from, int to) {
         auto& standby = server(to);
         const auto& sender = server(from);
         if (standby.state != ServerState::up || standby.streams_from != from || sender.life != life) return;
-        if (host(from).drops_wal) standby.stream_stalls = true;
+        if (host(from).drops_wal || sender.senders_frozen) standby.stream_stalls = true;
         if (standby.stream_stalls || !may_connect(to, from)) return;
         standby.last_message = boot(to);
         for (auto i = standby.wal.size(); i < std::min(upto, sender.wal.size()); ++i)

@@ -60,6 +60,9 @@ enum class FaultKind {
     fail_unnamed,          // no client commits there, for no reason that pgcm knows; `other` is an Unnamed
     garble_wal,            // a standby cannot read the next WAL that it receives, until it is restarted
     change_libc,           // the host sorts differently from now on
+    fail_promotions,       // for no reason that pgcm knows
+    fail_inspections,      // the agent cannot see whether its server runs
+    freeze_senders,        // the server sends no WAL until it is restarted
     operation,             // no fault: the Order by which operations/ stores its record
 };
 // How a host stays for ever. Between hosts, a firewall may let connections through in one direction only.
@@ -90,6 +93,7 @@ struct Setting {
     bool etcd = false;  // the witnesses are votes in etcd; each can fail alone, too
     milliseconds ttl{2000}, fence_margin{500}, scan_period{250}, probe_timeout{250}, failover_after{0};
     milliseconds primary_start_timeout{5000};
+    bool default_patience = false;  // that and sick_after are as in a cluster that has not set them
     milliseconds suspect_after{200};
     OnCrash on_crash = OnCrash::restart;
     SyncMode sync = SyncMode::automatic;

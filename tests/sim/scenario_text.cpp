@@ -79,6 +79,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.late_names = value == "1";
     else if (key == "reconfigured")
         s.reconfigured = from_name<Reconfigured>(value).value();
+    else if (key == "default_patience")
+        s.default_patience = value == "1";
     else if (key == "liveness")
         s.liveness = value == "1";
     else if (key == "loses")
@@ -141,6 +143,7 @@ std::string write(const Scenario& scenario) {
     if (s.etcd) out << " etcd=1";
     if (s.late_names) out << " late_names=1";
     if (s.reconfigured != Reconfigured::nothing) out << " reconfigured=" << name_of(s.reconfigured);
+    if (s.default_patience) out << " default_patience=1";
     if (s.liveness)
         out << " liveness=1 round_trip=" << s.round_trip.count() << " repair=" << s.repair_takes.count()
             << " wal_kept=" << s.wal_kept << " suspect=" << s.suspect_after.count();

@@ -55,6 +55,7 @@ struct Server {
     bool logins_fail = false;              // its shared memory was removed
     bool damaged = false;                  // a restart does not cure that, and ends the sessions that still worked
     std::optional<Unnamed> fails;
+    bool promotions_fail = false, inspections_fail = false, senders_frozen = false;
     std::optional<std::size_t> garbled;  // the record at which its replay and its stream end
     bool has_other_libc = false;
     unsigned life = 0;  // counts starts and ends of the postmaster

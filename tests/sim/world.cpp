@@ -123,6 +123,7 @@ void World::kill_server(int node) {
     auto& s = server(node);
     s.orphaned = s.logins_fail = false;
     if (s.fails < Unnamed::errors_until_clone) s.fails.reset();
+    s.senders_frozen = false;
     s.garbled.reset();
     if (s.state == ServerState::down) return;
     s.state = ServerState::down;
