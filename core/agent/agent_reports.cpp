@@ -127,12 +127,15 @@ Alerts Agent::own_alerts() const {
     const auto add = [&](AlertCode code, Severity severity, Facts facts = {}) {
         alerts.push_back({code, severity, config_.local, std::move(facts)});
     };
-    if (node_checker_) std::ranges::copy(node_checker_->alerts(), std::back_inserter(alerts));
+    const auto has = [&](AlertCode code) { return std::ranges::count(alerts, code, &Alert::code) > 0; };
+    for (const auto& alert : node_checker_ ? node_checker_->alerts() : Alerts{})
+        if (!has(alert.code)) alerts.push_back(alert);
     if (const auto gap = archive_tracker_ ? archive_tracker_->alert() : std::nullopt) alerts.push_back(*gap);
     auto rejection = host_checks_ ? host_checks_->configuration_error() : "";
     if (rejection.empty() && around_.reload_error != nullptr) rejection = *around_.reload_error;
     if (!rejection.empty()) add(AlertCode::configuration_rejected, Severity::warning, {{"message", rejection}});
-    if (state_lost_ || around_.disk.is_full()) add(AlertCode::state_unwritable, Severity::warning);
+    if ((state_lost_ || around_.disk.is_full()) && !has(AlertCode::state_unwritable))
+        add(AlertCode::state_unwritable, Severity::warning);
     if (const auto disk = host_.disk() ? monitor::alert_of(*host_.disk(), config_.local) : std::nullopt)
         alerts.push_back(*disk);
     if (failover_.state().memory_lost) add(AlertCode::state_unreadable, Severity::warning);

@@ -45,6 +45,10 @@ Alerts check_host(const std::optional<NodeName>& node, const std::string& data_d
     if (const auto severity = severity_of_kept_copy(suspect))
         alerts.push_back({AlertCode::old_data_kept, *severity, node, {{"message", suspect}}});
 
+    // The state is written rarely, but always for a failover.
+    if (const auto why = refusal(state_dir, to_write | to_run))
+        alerts.push_back({AlertCode::state_unwritable, Severity::warning, node, {{"message", why.message()}}});
+
     const auto program = program_of_postmaster(data_dir);
     if (const auto damage = program.empty() ? "" : server::structural_damage(data_dir); !damage.empty())
         alerts.push_back({AlertCode::start_would_fail, Severity::warning, node, {{"message", damage}}});

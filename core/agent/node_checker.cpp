@@ -24,6 +24,7 @@ constexpr milliseconds check_period = 30s, recheck_period = 5s;
 // A test start costs as much processor time as the agent needs in half a minute. A reload of the server causes one too.
 constexpr milliseconds host_audit_period = 5min, host_recheck_period = 15s;
 constexpr milliseconds log_check_period = 2s;
+constexpr milliseconds quick_check_period = 10s, quick_recheck_period = 1s;
 constexpr milliseconds library_check_delay = 300ms, library_check_period = 60s;
 
 // The view has alerts of its own for these.
@@ -62,6 +63,12 @@ Alert alert_for(const CheckResult& result, const NodeName& local) {
     }
 }
 
+std::size_t most_wal_senders(const View& view) {
+    std::size_t most = 0;
+    for (const auto& node : view.nodes) most = std::max(most, node.replicas ? node.replicas->size() : 0);
+    return most;
+}
+
 }  // namespace
 
 NodeChecker::NodeChecker(asio::any_io_executor executor, const config::Config& config, const Clock& clock,
@@ -92,6 +99,10 @@ void NodeChecker::observe(const View& view, const State& state, bool is_operatio
     if (std::exchange(libraries_checked_for_, loaded) != loaded || view.at >= libraries_due_at_)
         return start(compare_libraries());
     if (view.at < steady_since_ + steady_period) return;
+    if (view.at >= quick_due_at_) return start(check_quickly(view.local_node()->role));
+    // More of them may leave none for this node.
+    const auto senders = most_wal_senders(view);
+    if (std::exchange(most_wal_senders_, senders) < senders) due_at_ = std::min(due_at_, view.at + recheck_period);
 
     const bool was_reloaded = std::exchange(configuration_time_, loaded) != loaded;
     if (was_reloaded) host_.reset();
@@ -133,6 +144,19 @@ asio::awaitable<void> NodeChecker::check_node(View view) {
     }
     suspected_ = std::move(results);
     due_at_ = clock_.now() + (suspected_.empty() && of_files_.empty() ? check_period : recheck_period);
+}
+
+asio::awaitable<void> NodeChecker::check_quickly(Role role) {
+    auto found = co_await run_quick_check(config_, observer_.resolver(), data_, role);
+    if (found.fingerprint != quick_.fingerprint) {
+        host_.reset();
+        due_at_ = {};
+    }
+    // pg_control may have been read while it was written.
+    is_problem_confirmed_ = !found.problem.empty() && !quick_.problem.empty();
+    const auto period = is_problem_confirmed_ ? recheck_period : quick_recheck_period;
+    quick_due_at_ = clock_.now() + (found.problem.empty() ? quick_check_period : period);
+    quick_ = std::move(found);
 }
 
 // The programs and files that the configuration names.
@@ -188,6 +212,10 @@ Alerts NodeChecker::alerts() const {
     if (!library_difference_.empty())
         alerts.push_back(
             {AlertCode::libraries_differ, Severity::warning, config_.local, {{"message", library_difference_}}});
+
+    if (is_problem_confirmed_)
+        alerts.push_back(
+            {AlertCode::start_would_fail, Severity::warning, config_.local, {{"message", quick_.problem}}});
 
     // One for each code, as the status message has.
     for (const auto* group : {&of_node_, &of_files_})

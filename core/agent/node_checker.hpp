@@ -3,6 +3,7 @@
 // rejoin fail as alerts. While the server is down, it finds out why.
 #include <boost/asio/cancellation_signal.hpp>
 
+#include "agent/quick_check.hpp"
 #include "model/finding.hpp"
 #include "model/server_audit.hpp"
 #include "model/state.hpp"
@@ -26,6 +27,7 @@ class NodeChecker {
     void start(boost::asio::awaitable<void> check);
     boost::asio::awaitable<void> check_node(View view);
     boost::asio::awaitable<void> check_files();
+    boost::asio::awaitable<void> check_quickly(Role role);
     boost::asio::awaitable<void> find_exit_error();
     boost::asio::awaitable<void> compare_libraries();
     boost::asio::awaitable<void> find_replay_error();
@@ -47,6 +49,10 @@ class NodeChecker {
     std::string exit_error_;
     std::string library_difference_, libraries_checked_for_;  // the latter is a configuration time
     BootTime libraries_due_at_{};
+    QuickCheck quick_;
+    bool is_problem_confirmed_ = false;  // that of `quick_`, by two checks in a row
+    BootTime quick_due_at_{};
+    std::size_t most_wal_senders_ = 0;  // of any node
 };
 
 }  // namespace pgcm::agent

@@ -1,6 +1,7 @@
 #include "failover/outlook.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include "failover/agent_reports.hpp"
 #include "failover/elect.hpp"
@@ -9,6 +10,7 @@
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
+#include "model/request_expiry.hpp"
 #include "model/sync_set.hpp"
 
 namespace pgcm::failover {
@@ -28,15 +30,32 @@ bool receives_wal(const Observation& standby, const Observation& primary, const 
            !reports_fault(standby.node, view, policy);
 }
 
-// With both alerts its files are broken, so it takes no new upstream and no new synchronous standbys.
-bool can_reload(const Observation& node, const View& view) {
-    const auto alerts = host_alerts_of(node, view);
-    return std::ranges::count(alerts, AlertCode::start_would_fail, &Alert::code) == 0 ||
-           std::ranges::count(alerts, AlertCode::check_failed, &Alert::code) == 0;
+// Whatever else its agent warns of may keep it from a promise, a promotion or a new upstream.
+bool is_dependable(const Observation& node, const View& view) {
+    using enum AlertCode;
+    constexpr std::array harmless{libraries_differ,   configuration_rejected, replication_refused, certificate_expires,
+                                  upgrade_unfinished, restore_unfinished,     pooler_failed,       virtual_ip_failed,
+                                  disk_full,          binary_replaced,        wal_unarchived,      wal_diverged,
+                                  archive_gap,        backup_failed,          hba_restored,        old_data_kept};
+    const auto is_harmless = [&](const Alert& alert) { return std::ranges::count(harmless, alert.code) > 0; };
+    return node.sqlstate.empty() && std::ranges::all_of(host_alerts_of(node, view), is_harmless);
+}
+
+// The session that holds its lock hangs, so the lock is neither renewed nor released.
+bool is_vote_stuck(const Observation& voter, const Policy& policy) {
+    return voter.vote && voter.vote->silent > policy.lease_ttl;
+}
+
+// It may stop another server at any moment.
+bool runs_operation(const Observation& primary, const View& view) {
+    const auto& planned = primary.planned;
+    return (planned && planned->not_before.value_or(WallTime{}) <= view.taken_at) ||
+           (primary.switchover && stands(*primary.switchover, view)) ||
+           (primary.rebuild && stands(*primary.rebuild, view));
 }
 
 bool can_replicate(const Observation& node, const View& view) {
-    return can_reload(node, view) &&
+    return is_dependable(node, view) &&
            std::ranges::count(host_alerts_of(node, view), AlertCode::replication_refused, &Alert::code) == 0;
 }
 
@@ -62,6 +81,7 @@ class LossAnalysis {
             keep_primary();
         else
             replace_primary();
+        if (runs_operation(primary_, view_)) outlook_.outage.reset();
         if (outlook_.reasons.empty()) return outlook_;
 
         outlook_.primary.reset();
@@ -74,7 +94,8 @@ class LossAnalysis {
 
     // Its agent can change its settings, and it serves.
     bool can_act(const Observation& node) const {
-        return is_logged_in(node, node, view_) && can_reload(node, view_) && !reports_fault(node.node, view_, policy_);
+        return is_logged_in(node, node, view_) && is_dependable(node, view_) &&
+               !reports_fault(node.node, view_, policy_);
     }
 
     bool is_streaming_standby(const Observation& node) const {
@@ -107,7 +128,8 @@ class LossAnalysis {
         if (policy_.quorum == Quorum::majority)
             require(Rule::lease_out_of_reach, primary_, view_.voters(), majority_of(policy_.voters()),
                     [&](const Observation& voter) {
-                        return voter.vote && voter.vote->holder == primary_.node && !voter.vote->ripens;
+                        return voter.vote && voter.vote->holder == primary_.node && !voter.vote->ripens &&
+                               !is_vote_stuck(voter, policy_);
                     });
 
         const auto names = read_sync_names(primary_.synchronous_standby_names.value_or(""));
@@ -189,12 +211,13 @@ class LossAnalysis {
         if (policy_.quorum == Quorum::majority)
             require(Rule::lease_out_of_reach, candidate, view_.voters(), majority_of(policy_.voters()),
                     [&](const Observation& voter) {
-                        return is_logged_in(candidate, voter, view_) && !(voter.vote && voter.vote->stranger);
+                        return is_logged_in(candidate, voter, view_) && !(voter.vote && voter.vote->stranger) &&
+                               !is_vote_stuck(voter, policy_);
                     });
         if (!can_act(candidate)) outlook_.reasons.push_back({Rule::not_serving, candidate.node, {}});
 
         const auto takes_part = [&](const Observation& node) {
-            return is_streaming_standby(node) && has_agent(node, view_, policy_) &&
+            return is_streaming_standby(node) && has_agent(node, view_, policy_) && can_act(node) &&
                    is_logged_in(node, candidate, view_);
         };
         if (counts_nodes(policy_) && !policy_.sync_adaptive)

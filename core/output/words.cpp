@@ -288,7 +288,7 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::lease_without_primary,
      "{node|a node} holds a majority of the votes[, {votes}][ with {needed} needed], but is not a running primary: it "
      "is being promoted or started, or its server hangs; if this lasts longer than timing.primary_start_timeout, run "
-     "`pgcm history` there"},
+     "`pgcm history` there, or `systemctl stop pgcm-watch` until another node has taken over"},
     {AlertCode::primary_without_lease,
      "{node|the primary} does not hold a majority of the votes[: {votes} held][, {needed} needed], and its agent stops "
      "the server if it cannot get them; check that the agent runs"},

@@ -145,6 +145,11 @@ class Site:
     def obey(self, command, node):
         say(f"on {node.name}: {command}")
         program, *words = shlex.split(command)
+        if program == "systemctl" and "stop" in words:
+            self.off.add(node)
+            node.agent.terminate()
+            time.sleep(15)  # "until another node has taken over"
+            return self.off.discard(node)
         if program == "systemctl":
             return node.agent and node.agent.send_signal(signal.SIGHUP if "reload" in words else signal.SIGKILL)
         asks = "--yes" in self.pgcm(node, *words, "--help", seconds=15)[1]

@@ -7,6 +7,8 @@ B. While damage lasts on a majority, no command can help. A critical alert is re
 C. A primary whose agent is dead or frozen is replaced although its clients commit: nothing renews its lease.
 D. A restore discards the commits between its target and its end.
 E. A promised time may be exceeded by SLACK, because several clusters share the machine.
+F. An upgrade or a restore holds the agents, as its plan says. If the fault stops it, the alert's command must bring
+   commits back, and no host is killed while it runs.
 """
 import collections
 import datetime
@@ -25,7 +27,8 @@ MOST_REPEATS, REPEAT_WINDOW = 12, 30
 # Commands that only show something, or that give up data or a host.
 NO_REMEDY = re.compile(r"history|elect|probe|check|list|join|recover|remove|--force|strict|--addresses|operation$"
                        r"|[A-Z]{4}")
-FIRST_ALERTS = ("operation_planned", "not_serving", "server_exited")  # causes, of which others are effects
+# Causes, of which others are effects.
+FIRST_ALERTS = ("operation_planned", "lease_without_primary", "not_serving", "server_exited")
 STOPS_PRIMARY = re.compile(r'action="(give_way|fence|stop)" step="begins"')
 
 
@@ -47,6 +50,17 @@ def timed_lines(node, since):
 
 def summary(status):
     return [f"{alert['code']} {alert['node'] or ''}".strip() for alert in status.get("alerts", [])]
+
+
+def remedies_of(status):
+    """The commands of its alerts, each with the alert's node."""
+    alerts = sorted(status.get("alerts", []), key=lambda alert: (*FIRST_ALERTS, alert["code"]).index(alert["code"]))
+    return [(command, alert["node"]) for alert in alerts
+            for command in re.findall(r"`((?:pgcm|systemctl) [^`]*)`", alert["text"]) if not NO_REMEDY.search(command)]
+
+
+def way_out_of_hold(status):
+    return next((command for command, _ in remedies_of(status) if "--abandon" in command), None)
 
 
 class Oracle:
@@ -77,6 +91,12 @@ class Oracle:
         status = self.told_status()
         if commits:
             self.check_promise(status)
+        elif len(self.struck) <= 1 and way_out_of_hold(status):
+            for node in self.site.cluster:
+                if node not in self.site.off:
+                    self.site.obey(way_out_of_hold(status), node)
+            self.require(2, wait(lambda: self.clients.commits_since(now), LONGEST_OUTAGE),
+                         f"no commit after {way_out_of_hold(status)}")
         elif len(self.struck) <= 1:
             self.require(2, False, f"no commit for {LONGEST_OUTAGE} s: {summary(status)}")
         elif status:
@@ -97,7 +117,7 @@ class Oracle:
 
     def check_promise(self, status):
         losses = status.get("guarantee", {}).get("losses", [])
-        promised = [loss for loss in losses if loss["primary"] and loss["outage_ms"] is not None]
+        promised = [loss for loss in losses if loss["primary"] and not way_out_of_hold(status)]
         if status.get("verdict") == "healthy" and self.site.pooler:
             self.require(3, wait(self.site.pooler.writes_to, SLACK), "healthy, but the pooler takes no write")
         # A reboot of the struck host would only cure it.
@@ -108,8 +128,10 @@ class Oracle:
         loss = self.site.dice.choices(sound, [3 if one["lost"] == status["primary"] else 1 for one in sound])[0]
         say("losing a host:", loss)
         self.site.power_off(self.site.host(loss["lost"]))
-        lost_at, limit = time.monotonic(), loss["outage_ms"] / 1000 + SLACK
-        time.sleep(limit + 7)  # and the lease
+        lost_at = time.monotonic()
+        limit = LONGEST_OUTAGE if loss["outage_ms"] is None else loss["outage_ms"] / 1000 + SLACK
+        time.sleep(min(limit, 10) + 7)  # and the lease
+        wait(lambda: self.clients.stopped_for() < 1, limit + 1 - self.clients.stopped_for())
         self.require(3, self.clients.outage(lost_at) <= limit,
                      f"{status['verdict']}, but writes stopped without {loss['lost']}: {summary(status)}")
 
@@ -120,12 +142,9 @@ class Oracle:
 
     def after_repair(self):
         tried = set()
-        while not wait(self.is_healthy, HEALING, pause=2):
+        while not wait(self.is_healthy, HEALING, pause=3):
             status = self.told_status()
-            alerts = sorted(status.get("alerts", []), key=lambda alert: alert["code"] not in FIRST_ALERTS)
-            remedies = [(command, alert["node"]) for alert in alerts
-                        for command in re.findall(r"`((?:pgcm|systemctl) [^`]*)`", alert["text"])
-                        if not NO_REMEDY.search(command) and (command, alert["node"]) not in tried]
+            remedies = [remedy for remedy in remedies_of(status) if remedy not in tried]
             if not self.require(5, remedies and len(tried) < 2, f"not healthy after {tried}: {summary(status)}"):
                 return
             command, name = remedies[0]

@@ -1,5 +1,8 @@
+#include <algorithm>
+
 #include "os/files.hpp"
 #include "server/data_directory/data_directory.hpp"
+#include "server/data_directory/own_address.hpp"
 #include "server/data_directory/own_files.hpp"
 #include "server/data_directory/used_places.hpp"
 
@@ -56,6 +59,13 @@ Result<void> write_set(const std::vector<Kept>& kept, const std::string& directo
     return {};
 }
 
+Result<void> install_set(const std::vector<Kept>& kept, const ServerFiles& place, const std::string& directory) {
+    const bool has_main_file = std::ranges::count(kept, "postgresql.conf", &Kept::name) > 0;
+    return write_set(kept, directory).and_then([&] {
+        return has_main_file ? Result<void>{} : restore_own_address(place.state_dir, directory);
+    });
+}
+
 }  // namespace
 
 Result<void> save_configuration(const ServerFiles& place) {
@@ -80,7 +90,7 @@ Result<void> save_configuration(const ServerFiles& place) {
 Result<void> restore_configuration(const ServerFiles& place, const std::string& directory) {
     const auto kept = configuration_in(saved_set(place));
     if (!kept) return fail(kept.error());
-    return write_set(*kept, directory);
+    return install_set(*kept, place, directory);
 }
 
 Result<void> discard_configuration(const ServerFiles& place) {
@@ -95,10 +105,10 @@ Result<void> adopt_configuration(const ServerFiles& place, const std::string& di
     if (*marked && there && *there) return restore_configuration(place, directory);
     const auto present = exists(place.data_dir);  // perhaps with nothing but the configuration for a new server
     if (!present) return fail(present.error());
-    if (!*present) return {};
+    if (!*present) return install_set({}, place, directory);
     const auto kept = configuration_in(place.data_dir);
     if (!kept) return fail(kept.error());
-    return write_set(*kept, directory);
+    return install_set(*kept, place, directory);
 }
 
 }  // namespace pgcm::server

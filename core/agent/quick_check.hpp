@@ -1,0 +1,18 @@
+#pragma once
+// A cheap and frequent check of the local node, which also tells when the full one should be repeated.
+#include "config/config.hpp"
+#include "postgres/session.hpp"
+#include "server/data_directory/data_directory_child.hpp"
+
+namespace pgcm::agent {
+
+struct QuickCheck {
+    std::string problem;      // why the agent could not promote or repoint the server; empty: none
+    std::string fingerprint;  // changes with the configuration files, and with the roles and grants that pgcm uses
+};
+
+// The local server accepts connections. The references outlive the call.
+boost::asio::awaitable<QuickCheck> run_quick_check(const config::Config& config, postgres::Resolver& resolver,
+                                                   server::DataDirectory& data, Role role);
+
+}  // namespace pgcm::agent
