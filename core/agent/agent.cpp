@@ -285,8 +285,11 @@ void Agent::start_backup_worker(const View& view) {
 void Agent::look_for_members(const View& view) {
     const auto* newest = failover::recovery_after(config_.policy.members, view);
     if (newest == nullptr) newest = failover::newest_list(view, config_.policy);
+    const bool restores = newest == nullptr && host_checks_ && host_checks_->has_lost_members();
+    if (restores) newest = view.local_node();
     if (newest == nullptr || options_.dry_run || !around_.take_members) return;
-    if (members_asked_at_ && view.at < *members_asked_at_ + 2 * config_.policy.probe_timeout) return;
+    const milliseconds interval = restores ? 1min : 2 * config_.policy.probe_timeout;
+    if (members_asked_at_ && view.at < *members_asked_at_ + interval) return;
     members_asked_at_ = view.at;
     asio::co_spawn(io_, read_members(newest->node), rethrow);
 }
@@ -299,7 +302,9 @@ asio::awaitable<void> Agent::read_members(NodeName from) {
     const auto told = co_await session.query(postgres::read_setting(postgres::members_setting), timeout);
     if (!told || told->empty() || stopping_) co_return;
     const auto members = config::read_setting(told->back().single().value_or(""));
-    if (members && members->edition > config_.policy.members) keep_members(*members);
+    if (!members || members->edition < config_.policy.members) co_return;
+    if (members->edition > config_.policy.members || (host_checks_ && host_checks_->has_lost_members()))
+        keep_members(*members);
 }
 
 // On disk before an agent works by it: the next one must not fall back to an older list.
@@ -314,9 +319,11 @@ void Agent::keep_members(const config::Membership& members) {
             around_.take_members(members);
         });
     };
-    around_.disk.submit([path = config::members_path(config_.state_dir),
-                         text = config::members_document(members, config_.cluster),
-                         done] { done(node::write_durably(path, text)); });
+    around_.disk.submit(
+        [directory = config_.state_dir, text = config::members_document(members, config_.cluster), done] {
+            done(make_directory(directory).and_then(
+                [&] { return node::write_durably(config::members_path(directory), text); }));
+        });
 }
 
 void Agent::schedule(std::optional<BootTime> at) {

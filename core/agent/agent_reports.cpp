@@ -158,7 +158,7 @@ Alerts Agent::own_alerts() const {
     // A server that starts or stops is only unreachable.
     const auto& local = *last_view_->local_node();
     if (const auto fault = failover::service_fault(*last_view_);
-        fault && (local.reach == Reach::accepting || !fault->is_silent))
+        fault && !has(AlertCode::not_serving) && (local.reach == Reach::accepting || !fault->is_silent))
         add(AlertCode::not_serving, Severity::warning, {{"message", fault->message}});
     for (auto& alert : alerts)
         if (local.role == Role::primary && failover::is_critical_on_primary(alert.code))

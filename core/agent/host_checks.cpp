@@ -6,6 +6,7 @@
 
 #include "agent/hba_restorer.hpp"
 #include "config/load.hpp"
+#include "config/members.hpp"
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
 #include "server/data_directory/clone_directory.hpp"
@@ -105,25 +106,28 @@ void HostChecks::sync_after_fsync_off(const Observation& local, BootTime now) {
 void HostChecks::refresh(BootTime now) {
     if (running_ || now < due_) return;
     due_ = now + host_check_period;
-    running_ =
-        thread_.submit([this, node = config_.local, data_dir = config_.server.data_dir, state_dir = config_.state_dir,
-                        path = config_.path, before = file_, post = poster_.post()] {
-            const BackupFiles backup{true, exists(node::backup_request_path(state_dir)).value_or(false),
-                                     node::load_backup_status(state_dir)};
-            auto alerts = check_host(node, data_dir, state_dir);
-            if (const auto& status = backup.status; status && !(status->error + status->backup_error).empty())
-                alerts.push_back({AlertCode::backup_failed,
-                                  Severity::warning,
-                                  node,
-                                  {{"message", status->error.empty() ? status->backup_error : status->error}}});
+    running_ = thread_.submit([this, node = config_.local, data_dir = config_.server.data_dir,
+                               state_dir = config_.state_dir, path = config_.path, cluster = config_.cluster,
+                               edition = config_.policy.members, before = file_, post = poster_.post()] {
+        const BackupFiles backup{true, exists(node::backup_request_path(state_dir)).value_or(false),
+                                 node::load_backup_status(state_dir)};
+        auto alerts = check_host(node, data_dir, state_dir);
+        if (const auto& status = backup.status; status && !(status->error + status->backup_error).empty())
+            alerts.push_back({AlertCode::backup_failed,
+                              Severity::warning,
+                              node,
+                              {{"message", status->error.empty() ? status->backup_error : status->error}}});
 
-            post([this, alerts, backup, file = check_file(path, before)] {
-                alerts_ = alerts;
-                file_ = file;
-                backup_ = backup;
-                running_ = false;
-            });
+        const bool has_lost_members =
+            config::kept_members(state_dir, cluster).value_or(config::Membership{}).edition < edition;
+        post([this, alerts, backup, has_lost_members, file = check_file(path, before)] {
+            has_lost_members_ = has_lost_members;
+            alerts_ = alerts;
+            file_ = file;
+            backup_ = backup;
+            running_ = false;
         });
+    });
 }
 
 }  // namespace pgcm::agent

@@ -18,6 +18,8 @@ class HostChecks {
     const Alerts& alerts() const { return alerts_; }
     // Why the configuration file is invalid; empty: it is valid.
     const std::string& configuration_error() const { return file_.error; }
+    // The file of the membership in use is missing, damaged or older.
+    bool has_lost_members() const { return has_lost_members_; }
 
     // Syncs the data directory in the background once fsync is on again. The server does not: its checkpoints have
     // passed over those files, and ALTER SYSTEM wrote the new value itself without fsync.
@@ -42,7 +44,7 @@ class HostChecks {
     node::LoopPoster poster_;
     node::DiskWriter thread_;  // its own, so that a stalled data directory does not delay the state file
     BootTime due_;
-    bool running_ = false;
+    bool running_ = false, has_lost_members_ = false;
     std::optional<BootTime> fsync_seen_off_at_;  // empty: the data directory has been synced since
     BootTime sync_due_;
     Alerts alerts_;

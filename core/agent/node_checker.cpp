@@ -5,12 +5,17 @@
 #include <sstream>
 
 #include "agent/library_check.hpp"
+#include "agent/relation_check.hpp"
 #include "config/subcommands.hpp"
 #include "failover/decide.hpp"
+#include "failover/service.hpp"
 #include "failover/standby_repair.hpp"
 #include "node/child_call.hpp"
+#include "os/files.hpp"
 #include "preflight/checkup.hpp"
 #include "preflight/findings.hpp"
+#include "server/data_directory/structure.hpp"
+#include "server/local_server.hpp"
 
 namespace pgcm::agent {
 
@@ -25,6 +30,8 @@ constexpr milliseconds check_period = 30s, recheck_period = 5s;
 constexpr milliseconds host_audit_period = 5min, host_recheck_period = 15s;
 constexpr milliseconds log_check_period = 2s;
 constexpr milliseconds quick_check_period = 10s, quick_recheck_period = 1s;
+// Long enough for the checks that would find the damage again.
+constexpr milliseconds sound_period = 20s;
 constexpr milliseconds library_check_delay = 300ms, library_check_period = 60s;
 
 // The view has alerts of its own for these.
@@ -88,7 +95,15 @@ void NodeChecker::observe(const View& view, const State& state, bool is_operatio
     // A standby may accept connections for a moment before its replay fails again.
     if (view.at >= down_at_ + steady_period) exit_error_.clear();
     if (!failover::is_beyond_restart(state)) replay_error_.reset();
+    if (state.failing_since) failed_at_ = view.at;
+    if (state.operation == name_of(ActionKind::rejoin)) missing_relation_.clear();
+    if (!is_up) relations_checked_for_.clear();
     if (running_ || stopped_) return;
+
+    const bool is_damaged = failover::shows_damage(view) || !missing_relation_.empty();
+    const bool is_settled = is_damaged || view.at >= std::max(steady_since_, failed_at_) + sound_period;
+    if (is_settled && std::exchange(is_marked_damaged_, is_damaged) != is_damaged)
+        return start(store_damage(is_damaged));
 
     if (reach == Reach::refused && view.at >= log_due_at_) return start(find_exit_error());
     if (failover::is_beyond_restart(state) && !replay_error_) return start(find_replay_error());
@@ -100,6 +115,11 @@ void NodeChecker::observe(const View& view, const State& state, bool is_operatio
         return start(compare_libraries());
     if (view.at < steady_since_ + steady_period) return;
     if (view.at >= quick_due_at_) return start(check_quickly(view.local_node()->role));
+    const bool may_have_changed = quick_.relation_stamp != relations_checked_for_ || !missing_relation_.empty() ||
+                                  view.at >= relations_not_before_ + host_audit_period;
+    if (!quick_.relation_stamp.empty() && may_have_changed && view.at >= relations_not_before_)
+        return start(check_relations());
+
     // More of them may leave none for this node.
     const auto senders = most_wal_senders(view);
     if (std::exchange(most_wal_senders_, senders) < senders) due_at_ = std::min(due_at_, view.at + recheck_period);
@@ -159,6 +179,31 @@ asio::awaitable<void> NodeChecker::check_quickly(Role role) {
     quick_ = std::move(found);
 }
 
+asio::awaitable<void> NodeChecker::check_relations() {
+    const auto began = clock_.now();
+    auto missing = co_await find_missing_relation(config_, observer_.resolver());
+    const auto period = std::clamp<nanoseconds>(50 * (clock_.now() - began), recheck_period, host_audit_period);
+    relations_not_before_ = clock_.now() + period;
+    if (!missing) co_return;
+
+    // One that was dropped or rewritten meanwhile is not found twice.
+    if (!missing->empty() && *missing != missing_relation_) {
+        co_await server::pause_for(quick_recheck_period);
+        const auto again = co_await find_missing_relation(config_, observer_.resolver());
+        if (again.value_or("") != *missing) co_return;
+    }
+    missing_relation_ = std::move(*missing);
+    relations_checked_for_ = quick_.relation_stamp;
+}
+
+asio::awaitable<void> NodeChecker::store_damage(bool is_damaged) {
+    const auto store = [&] {
+        const auto marker = server::damage_marker(config_.state_dir);
+        return (is_damaged ? write_file(marker, "") : remove_file(marker)).map([] { return std::string{}; });
+    };
+    (void)co_await node::call_in_child(config_.server.run_as, store, recheck_period);
+}
+
 // The programs and files that the configuration names.
 asio::awaitable<void> NodeChecker::check_files() {
     const auto check = [this]() -> Result<std::string> {
@@ -207,8 +252,8 @@ Alerts NodeChecker::alerts() const {
     Alerts alerts;
     if (!exit_error_.empty())
         alerts.push_back({AlertCode::server_exited, Severity::warning, config_.local, {{"message", exit_error_}}});
-    if (replay_error_)
-        alerts.push_back({AlertCode::not_serving, Severity::warning, config_.local, {{"message", *replay_error_}}});
+    if (const auto fault = replay_error_.value_or(missing_relation_); !fault.empty())
+        alerts.push_back({AlertCode::not_serving, Severity::warning, config_.local, {{"message", fault}}});
     if (!library_difference_.empty())
         alerts.push_back(
             {AlertCode::libraries_differ, Severity::warning, config_.local, {{"message", library_difference_}}});

@@ -28,6 +28,8 @@ class NodeChecker {
     boost::asio::awaitable<void> check_node(View view);
     boost::asio::awaitable<void> check_files();
     boost::asio::awaitable<void> check_quickly(Role role);
+    boost::asio::awaitable<void> check_relations();
+    boost::asio::awaitable<void> store_damage(bool is_damaged);
     boost::asio::awaitable<void> find_exit_error();
     boost::asio::awaitable<void> compare_libraries();
     boost::asio::awaitable<void> find_replay_error();
@@ -52,7 +54,10 @@ class NodeChecker {
     QuickCheck quick_;
     bool is_problem_confirmed_ = false;  // that of `quick_`, by two checks in a row
     BootTime quick_due_at_{};
-    std::size_t most_wal_senders_ = 0;  // of any node
+    std::size_t most_wal_senders_ = 0;                      // of any node
+    std::string missing_relation_, relations_checked_for_;  // the latter is a QuickCheck::relation_stamp
+    BootTime relations_not_before_{}, failed_at_{};
+    std::optional<bool> is_marked_damaged_;
 };
 
 }  // namespace pgcm::agent

@@ -23,7 +23,17 @@ constexpr int first_with_parameter_grants = 150000;
 constexpr std::string_view parameter_grants_sql =
     "; SELECT hashtext(string_agg(paracl::text, '' ORDER BY oid)) FROM pg_parameter_acl";
 
-std::string fingerprint_of_files(const config::Config& config) {
+std::string stamp_of(const std::set<std::string>& files) {
+    std::string stamps;
+    for (const auto& file : files) {
+        std::error_code missing;
+        stamps += fmt::format("{} {} {}\n", file, refusal(file, to_read).value(),
+                              std::filesystem::last_write_time(file, missing).time_since_epoch().count());
+    }
+    return std::to_string(std::hash<std::string>{}(stamps));
+}
+
+std::string stamp_of_configuration(const config::Config& config) {
     const auto& server = config.server;
     const auto directory = server.config_file.empty() ? server.data_dir : parent_of(server.config_file);
     std::set<std::string> files{server.data_dir + "/postgresql.auto.conf",
@@ -32,13 +42,15 @@ std::string fingerprint_of_files(const config::Config& config) {
         for (const auto& name : names_in(folder).value_or(std::vector<std::string>{}))
             if (server::is_configuration(name)) files.insert(folder + name);
 
-    std::string stamps;
-    for (const auto& file : files) {
-        std::error_code missing;
-        stamps += fmt::format("{} {} {}\n", file, refusal(file, to_read).value(),
-                              std::filesystem::last_write_time(file, missing).time_since_epoch().count());
-    }
-    return std::to_string(std::hash<std::string>{}(stamps));
+    return stamp_of(files);
+}
+
+std::string stamp_of_databases(const std::string& data_dir) {
+    const auto base = data_dir + "/base/";
+    std::set<std::string> directories;
+    for (const auto& name : names_in(base).value_or(std::vector<std::string>{}))
+        if (name != "pgsql_tmp") directories.insert(base + name);
+    return stamp_of(directories);
 }
 
 // Like every action, an inspection needs a child process, a program and the data directory.
@@ -76,10 +88,13 @@ boost::asio::awaitable<QuickCheck> run_quick_check(const config::Config& config,
     found.problem = co_await try_inspection(data, role);
     const auto use_files = [&]() -> Result<std::string> {
         if (!address.empty()) (void)server::remember_own_address(config.state_dir + "/server", address);
-        return fingerprint_of_files(config);
+        return node::pack({stamp_of_configuration(config), stamp_of_databases(config.server.data_dir)});
     };
     const auto of_files = co_await node::call_in_child(config.server.run_as, use_files, quick_check_timeout);
-    found.fingerprint += of_files.value_or("");
+    if (const auto stamps = node::unpack(of_files.value_or("")); stamps.size() == 2) {
+        found.fingerprint += stamps[0];
+        found.relation_stamp = stamps[1];
+    }
     co_return found;
 }
 

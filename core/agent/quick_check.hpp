@@ -7,8 +7,9 @@
 namespace pgcm::agent {
 
 struct QuickCheck {
-    std::string problem;      // why the agent could not promote or repoint the server; empty: none
-    std::string fingerprint;  // changes with the configuration files, and with the roles and grants that pgcm uses
+    std::string problem;         // why the agent could not promote or repoint the server; empty: none
+    std::string fingerprint;     // changes with the configuration files, and with the roles and grants that pgcm uses
+    std::string relation_stamp;  // changes when a file of a database comes or goes; empty: they are out of sight
 };
 
 // The local server accepts connections. The references outlive the call.

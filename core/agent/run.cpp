@@ -399,6 +399,9 @@ class Runner {
         if (!fresh) return fresh;
         if (fresh->local != config_.local || fresh->state_dir != config_.state_dir)
             return fail("cluster.local and state.dir change only with a restart");
+        if (options_.for_real() && fresh->policy.members == Edition{} && config_.policy.members != Edition{} &&
+            fresh->cluster == config_.cluster)
+            return fail(config::members_path(config_.state_dir) + " is missing or damaged");
 
         const auto &old_dir = config_.server.data_dir, &new_dir = fresh->server.data_dir;
         if (options_.for_real() && new_dir != old_dir && real_place(new_dir) != real_place(old_dir))

@@ -115,6 +115,9 @@ class SwitchoverCommand {
         if (reasons.front().rule == Rule::libraries_differ)
             return fail(ErrorCode::refused, what + ": " + operation::told(reasons.front()),
                         "see `pgcm status`; to switch anyway, add --to NODE --force, and REINDEX before clients write");
+        if (reasons.front().rule == Rule::not_serving)
+            return fail(ErrorCode::refused, what + ": " + operation::told(reasons.front()),
+                        "see `pgcm status`; to switch anyway, add --to NODE --force");
         const Reasons others{reasons.begin() + 1, reasons.end()};
         return fail(
             ErrorCode::refused, what + ": " + operation::told(reasons.front()),
@@ -126,7 +129,8 @@ class SwitchoverCommand {
         auto against = failover::against_switchover(view, state, config_.policy, to);
         if (against.empty() && !options_.force &&
             failover::needs_forced_switchover(*view.find(to), *view.find(from_), view))
-            against.push_back({Rule::libraries_differ, to, {}});
+            against.push_back(
+                {failover::reports_damage(to, view) ? Rule::not_serving : Rule::libraries_differ, to, {}});
         return against;
     }
 

@@ -100,6 +100,8 @@ bool answers_rebuild(DecisionContext& context) {
 }
 
 void keep_sync_names(DecisionContext& context) {
+    // A host that has lost its membership file may take itself for the only node.
+    if (context.policy.members == Edition{} && context.local.members != Edition{}) return;
     if (adapt_sync_names(context)) return;
 
     auto names = sync_names(context.local, context.view, context.state, context.policy);

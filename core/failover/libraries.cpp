@@ -18,9 +18,14 @@ bool has_other_libraries(const NodeName& node, const View& view) {
     return reports_alert(AlertCode::libraries_differ, node, view);
 }
 
+bool reports_damage(const NodeName& node, const View& view) {
+    return reports_alert(AlertCode::not_serving, node, view);
+}
+
 // Rewinds and clones would spread the damage of one that would not start.
-static bool is_sound(const NodeName& node, const View& view, const Policy& policy) {
-    return !has_other_libraries(node, view) && !reports_alert(AlertCode::start_would_fail, node, view) &&
+bool is_sound(const NodeName& node, const View& view, const Policy& policy) {
+    return !has_other_libraries(node, view) && !reports_damage(node, view) &&
+           !reports_alert(AlertCode::start_would_fail, node, view) &&
            word_of(node, view, policy).value_or(Word{}).sick != Sickness::not_serving;
 }
 
@@ -39,7 +44,10 @@ bool yields_to_sound_standby(const Observation& node, const View& view, const St
 }
 
 bool needs_forced_switchover(const Observation& target, const Observation& primary, const View& view) {
-    return has_other_libraries(target.node, view) && !has_other_libraries(primary.node, view);
+    const auto only_target = [&](auto has_defect) {
+        return has_defect(target.node, view) && !has_defect(primary.node, view);
+    };
+    return only_target(has_other_libraries) || only_target(reports_damage);
 }
 
 }  // namespace pgcm::failover

@@ -214,11 +214,13 @@ std::optional<NodeName> switchover_target(const View& view, const State& state, 
     for (const auto& node : view.nodes) {
         if (!against_switchover(view, state, policy, node.node).empty()) continue;
         if (needs_forced_switchover(node, *serving.front(), view)) continue;
-        const auto synchronous = [&](const Observation& standby) {
-            return policy.sync_strict && is_synchronous(*serving.front(), standby.node);
+        const auto fitness = [&](const Observation& standby) {
+            return std::pair{is_sound(standby.node, view, policy),
+                             policy.sync_strict && is_synchronous(*serving.front(), standby.node)};
         };
-        const bool before = best != nullptr &&
-                            (synchronous(node) != synchronous(*best) ? synchronous(node) : better(node, *best, policy));
+        const bool before =
+            best != nullptr && (fitness(node) != fitness(*best) ? std::greater{}(fitness(node), fitness(*best))
+                                                                : better(node, *best, policy));
         if (best == nullptr || before) best = &node;
     }
     return best != nullptr ? std::optional(best->node) : std::nullopt;

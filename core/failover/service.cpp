@@ -158,6 +158,12 @@ std::optional<ServiceFault> service_fault(const View& view) {
     return fault && (fault->is_silent || is_server_fault(fault->sqlstate, fault->message)) ? fault : std::nullopt;
 }
 
+bool shows_damage(const View& view) {
+    const auto fault = service_fault(view);
+    if (!fault || fault->is_silent) return false;
+    return !fault->sqlstate.empty() && !fault->sqlstate.starts_with("53") && fault->sqlstate != "42501";
+}
+
 bool is_agent_locked_out(const View& view) {
     if (!view.host || !view.host->service_fault || service_fault(view)) return false;
     const auto& sqlstate = view.host->service_fault->sqlstate;

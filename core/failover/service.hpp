@@ -11,6 +11,8 @@ bool is_server_fault(std::string_view sqlstate, std::string_view message);
 
 // Of the running local server: what the agent's test has found, or else the probe.
 std::optional<ServiceFault> service_fault(const View& view);
+// That fault is an error that neither a lack of resources nor a permission explains.
+bool shows_damage(const View& view);
 // The server works, but rejects the new logins that most actions need.
 bool is_agent_locked_out(const View& view);
 // By its agent's status, a client could not log in or commit there.

@@ -119,11 +119,12 @@ bool repair_failing_standby(DecisionContext& context) {
     if (!fails && !is_stuck && !(local.waits_for_wal && is_replay_stalled(context))) return false;
     if (!fails) context.say(Rule::replay_stalled, local.node, {{"lsn", to_string(local.replayed.value_or(Lsn{}))}});
 
+    const bool is_damaged = (fails && shows_damage(view)) || (is_beyond_restart(state) && has_unreplayed_wal(local));
     if (!state.standby_restarted_at) {
         if (local.reach != Reach::accepting || may_stop(context, !is_stuck))
             context.act(ActionKind::stop, local.node, std::string{standby_fails});
-    } else if (is_beyond_restart(state) && has_unreplayed_wal(local) && has_current_standby(view, policy) &&
-               may_replace_data(context, primary) && prepare_repair(context)) {
+    } else if (is_damaged && has_current_standby(view, policy) && may_replace_data(context, primary) &&
+               prepare_repair(context)) {
         context.act(ActionKind::rejoin, primary.node, std::string{standby_fails});
     }
     return !decision.actions.empty();

@@ -191,6 +191,7 @@ asio::awaitable<void> HostWatch::look_at_disk() {
     constexpr milliseconds period = 30s, soon = 5s;
     const bool is_wrong = is_suspected_ || latest_.disk_stalled || !latest_.disk_error.empty();
     if (!try_disk_ || (disk_tried_at_ && clock_.now() < *disk_tried_at_ + (is_wrong ? soon : period))) co_return;
+    disk_tried_at_ = clock_.now();  // two tests at once would remove each other's file
     const auto tried = co_await try_disk_();
     latest_.disk_stalled = !tried && tried.error().code == ErrorCode::timeout;
     latest_.disk_error = tried ? tried->error : "";

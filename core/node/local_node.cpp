@@ -7,6 +7,7 @@
 #include <random>
 
 #include "failover/decide.hpp"
+#include "failover/libraries.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/standby_repair.hpp"
@@ -15,9 +16,11 @@
 #include "model/assert.hpp"
 #include "model/operation_kind.hpp"
 #include "node/child_call.hpp"
+#include "os/files.hpp"
 #include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
+#include "server/data_directory/structure.hpp"
 #include "server/data_directory/test_start.hpp"
 #include "server/lost_node.hpp"
 #include "server/synchronous_commit.hpp"
@@ -217,6 +220,16 @@ class LocalExecutor final : public ActionExecutor {
         return found;
     }
 
+    asio::awaitable<bool> is_marked_damaged() const {
+        const auto look = [this] {
+            return exists(server::damage_marker(config_.state_dir)).map([](bool found) {
+                return std::string{found ? "yes" : ""};
+            });
+        };
+        const auto marked = co_await call_in_child(config_.server.run_as, look, inspection_patience);
+        co_return !marked.value_or("").empty();
+    }
+
     asio::awaitable<Result<std::string>> rejoin(server::Site& site, NodeName to, const View& view, std::string cause) {
         const bool for_want_of_wal = cause == failover::wal_is_missing;
         if (for_want_of_wal) {
@@ -246,7 +259,13 @@ class LocalExecutor final : public ActionExecutor {
         request.notes_acknowledged = true;
         const bool is_failed_standby = local != nullptr && local->reach != Reach::accepting && view.host &&
                                        !view.host->rewinding && view.host->directory_role == DataDirectoryRole::standby;
-        request.keeps_old_data = is_failed_standby && !failover::has_current_standby(view, config_.policy);
+        const bool is_damaged = co_await is_marked_damaged();
+        // A rewind would keep the damage of this node, or remove what the source has lost.
+        const bool is_source_damaged = failover::reports_damage(to, view);
+        request.keeps_old_data = is_source_damaged || ((is_failed_standby || is_damaged) &&
+                                                       !failover::has_current_standby(view, config_.policy));
+        if ((is_damaged || is_source_damaged) && config_.server.methods != std::vector{RejoinMethod::rewind})
+            request.method = server::Method::clone;
         if (cause == failover::standby_fails) request.why = "a standby that a restart has not cured";
         if (local != nullptr) request.wal_term = failover::term_of(*local);
         const auto* source = view.find(to);
@@ -270,6 +289,7 @@ class LocalExecutor final : public ActionExecutor {
                                       "requested by the operator",
                                       local_node_.rebuild_lock(lease.spares_vote),
                                       copied_standby(view)};
+        request.keeps_old_data = failover::reports_damage(to, view);
         // This session shows that the work has begun, also with a method that does not connect to the primary.
         server::ServerConnection primary{co_await asio::this_coro::executor, resolver_,
                                          reach(to).set("application_name", clone_session(site.node)), to.str(),

@@ -58,11 +58,80 @@ class RemovedFilesWithoutPromises(RemovedFiles):
     durability = "async"
 
 
-class RemovedDatabase(WithApplication):
-    def test_the_primary_is_replaced_although_pgcms_database_works(self):
-        oid = self.primary.value("SELECT oid FROM pg_database WHERE datname = 'postgres'")
-        shutil.rmtree(self.primary.data / "base" / str(oid), ignore_errors=True)
+class WithOldRows(WithApplication):
+    def setUp(self):
+        super().setUp()
+        self.replicate("INSERT INTO sales SELECT generate_series(1, 5000) ON CONFLICT DO NOTHING")
+        self.primary.sql("VACUUM FREEZE", 30)
+        for node in (self.primary, *self.standbys):
+            node.sql("CHECKPOINT", 30)
+
+    def assert_heals(self):
+        super().assert_heals()
+        for node in self.cluster:
+            self.assertEqual(set(range(1, 5001)) - self.clients.kept(node), set())
+
+
+class RemovedDatabase(WithOldRows):
+    """pgcm's own database works. Replay recreates the files with holes, which a rewind would keep."""
+
+    def empty_database(self, node):
+        oid = node.value("SELECT oid FROM pg_database WHERE datname = 'postgres'")
+        for file in (node.data / "base" / str(oid)).iterdir():
+            file.unlink()
+
+    def test_the_primary_is_replaced_and_cloned(self):
+        self.empty_database(self.primary)
         self.assert_replaced()
+        self.assert_heals()
+
+    def test_a_standby_is_cloned(self):
+        self.empty_database(self.standbys[0])
+        self.assert_heals()
+
+
+class RemovedTable(DefaultCluster):
+    def test_that_standby_is_not_promoted(self):
+        cluster, (damaged, sound) = self.cluster, self.standbys
+        self.replicate("CREATE TABLE ledger AS SELECT 1")
+        (damaged.data / damaged.value("SELECT pg_relation_filepath('ledger')")).unlink()
+        self.assertIn("is missing", self.wait_alert("not_serving", damaged)[0]["text"])
+        self.assertIn("--force", cluster.pgcm(self.primary, "switchover", "--yes", "--to", damaged.name).expect(5).err)
+
+        cluster.lose_host(self.primary)
+        self.assertIs(cluster.wait_primary(self.primary), sound)
+        cluster.start_agents(self.primary)
+        until("all stream", cluster.is_well)
+        cluster.pgcm(sound, "rebuild", damaged.name, "--yes", seconds=120).expect(0)
+        cluster.healthy()
+        self.assertEqual([node.value("TABLE ledger") for node in cluster], [1, 1, 1])
+
+
+class LostDirectories(WithApplication):
+    def test_1_the_membership_is_stored_again(self):
+        shutil.rmtree(self.primary.state, ignore_errors=True)
+        self.primary.agent.send_signal(signal.SIGHUP)
+        until("the file", (self.primary.state / "members.json").exists)
+        self.assert_heals()
+        self.assert_stayed()
+
+    def test_2_a_former_primary_without_it_acknowledges_nothing(self):
+        self.cluster.lose_host(self.primary)
+        self.assert_replaced()
+        (self.primary.state / "members.json").unlink()
+        self.cluster.start_agents(self.primary)
+        self.assert_heals()
+        self.assertNotIn("synchronous_standby_names is now ''", self.primary.log())
+
+    def test_3_a_clone_listens_where_the_lost_server_did(self):
+        standby = self.standbys[-1]
+        until("its address is known", (standby.state / "server/address.conf").exists)
+        self.cluster.lose_host(standby)
+        shutil.rmtree(standby.data)
+        self.cluster.start_agents(standby)
+        until("its agent waits", lambda: "data_directory_missing" in standby.log())
+        self.cluster.pgcm(self.primary, "rebuild", standby.name, "--yes", seconds=120).expect(0)
+        self.assert_heals()
 
 
 class FailedVolume(WithApplication):

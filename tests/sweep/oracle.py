@@ -120,12 +120,12 @@ class Oracle:
         promised = [loss for loss in losses if loss["primary"] and not way_out_of_hold(status)]
         if status.get("verdict") == "healthy" and self.site.pooler:
             self.require(3, wait(self.site.pooler.writes_to, SLACK), "healthy, but the pooler takes no write")
-        # A reboot of the struck host would only cure it.
-        sound = [loss for loss in promised if self.site.host(loss["lost"]) not in self.struck]
-        sound = sound or (promised if len(self.struck) > 1 else [])
-        if not sound:
+        if not promised:
             return
-        loss = self.site.dice.choices(sound, [3 if one["lost"] == status["primary"] else 1 for one in sound])[0]
+        # The loss of a struck host is no second fault, but shows whether it starts again.
+        weights = [1 if self.site.host(one["lost"]) in self.struck else 5 if one["lost"] == status["primary"] else 2
+                   for one in promised]
+        loss, = self.site.dice.choices(promised, weights)
         say("losing a host:", loss)
         self.site.power_off(self.site.host(loss["lost"]))
         lost_at = time.monotonic()

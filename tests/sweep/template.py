@@ -40,6 +40,7 @@ class CopiedCluster(VolumeCluster):
             node = self.add_node()
             node.port, node.socket = address
         run("cp", "-aT", templates / str(size), self.dir).expect(0)
+        run("sync", "--file-system", *(node.data for node in self)).expect(0)
         self.start_agents()
         until("all standbys stream", lambda: self.is_well() or time.sleep(1))
         for part in self.parts:
