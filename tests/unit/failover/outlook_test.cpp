@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "failover/libraries.hpp"
+#include "failover/manual_checks.hpp"
+#include "failover/readiness.hpp"
 #include "watched_cluster.hpp"
 
 namespace pgcm::failover::outlook_test {
@@ -83,6 +86,44 @@ TEST(Outlook, ThePrimaryNeedsRipeVotes) {
         EXPECT_EQ(cluster.without("b"), "lease_out_of_reach a;");
         EXPECT_EQ(cluster.without("c"), "a 0");
     }
+}
+
+TEST(Outlook, AVoteThatIsNotRenewedIsOfNoUse) {
+    Cluster cluster;
+    cluster.c().vote->silent = cluster.policy.lease_ttl;
+    EXPECT_EQ(cluster.tolerance(), 1);
+    EXPECT_TRUE(assess_readiness(cluster.view, cluster.policy).empty());
+    *cluster.c().vote->silent += 1ms;
+    EXPECT_EQ(cluster.without("b"), "lease_out_of_reach a;");
+    EXPECT_EQ(cluster.without("a"), "lease_out_of_reach b;lease_out_of_reach c;");
+    const auto alerts = assess_readiness(cluster.view, cluster.policy);
+    EXPECT_EQ(std::ranges::count(alerts, AlertCode::agent_cannot_connect, &Alert::code), 1);
+}
+
+TEST(Outlook, AFullServerLocksItsAgentOut) {
+    Cluster cluster;
+    cluster.c().sqlstate = "53300";
+    EXPECT_EQ(cluster.tolerance(), 0);
+}
+
+TEST(Outlook, PromisesNoTimeDuringAnOperation) {
+    for (const bool is_due : {false, true}) {
+        Cluster planned, switching, rebuilding;
+        planned.a().planned.emplace().not_before = WallTime{is_due ? 0s : 1s};
+        switching.a().switchover.emplace().until = rebuilding.a().rebuild.emplace().until = WallTime{is_due ? 1s : -1h};
+        for (const auto* cluster : {&planned, &switching, &rebuilding})
+            EXPECT_EQ(cluster->without("b"), is_due ? "a" : "a 0");
+    }
+}
+
+TEST(Outlook, ADamagedStandbyIsTheLastChoice) {
+    Cluster cluster;
+    cluster.reports(cluster.b(), "promises alert=start_would_fail");
+    EXPECT_EQ(switchover_target(cluster.view, {}, cluster.policy), called("c"));
+    EXPECT_FALSE(needs_forced_switchover(cluster.b(), cluster.a(), cluster.view));
+    cluster.reports(cluster.b(), "promises alert=not_serving");
+    EXPECT_FALSE(is_sound(called("b"), cluster.view, cluster.policy));
+    EXPECT_TRUE(needs_forced_switchover(cluster.b(), cluster.a(), cluster.view));
 }
 
 TEST(Outlook, EveryCandidateNeedsItsLogins) {

@@ -1,7 +1,5 @@
 #include "failover/service.hpp"
 
-#include <cstring>
-
 #include "failover/agent_reports.hpp"
 #include "failover/alerts.hpp"
 #include "failover/outlook.hpp"
@@ -269,6 +267,62 @@ TEST_F(FailingPrimary, ItsAgentReportsThatItIsLockedOut) {
     EXPECT_EQ(message("53300", ""), "rules");
 }
 
+TEST_F(FailingPrimary, OnlySomeErrorsShowDamage) {
+    EXPECT_FALSE(shows_damage(view));
+    for (const std::string sqlstate : {"", "53200", "42501", "22023"}) {
+        view.host->service_fault = ServiceFault{view.at, false, sqlstate, "base/5"};
+        EXPECT_EQ(shows_damage(view), sqlstate == "22023");
+    }
+    go_down(Reach::rejecting, "57P03");
+    EXPECT_FALSE(shows_damage(view));
+}
+
+TEST_F(FailingPrimary, AWalSenderThatSendsNothingIsAFault) {
+    b().replicas = {{"c", {}, "streaming", "quorum", c().received, {}, {}}};
+    b().written = Lsn{c().received->value + 1};
+    b().commit_wait = c().wal_receiver->message_age = 5s;
+    after(0s);
+    expect_only_after(25s, "fence");
+    EXPECT_EQ(with([&] { b().commit_wait = 4999ms; }), "");
+    EXPECT_EQ(with([&] { c().wal_receiver->message_age = 4999ms; }), "");
+    EXPECT_EQ(with([&] { c().wal_receiver.reset(); }), "");
+    EXPECT_EQ(with([&] { --c().received->value; }), "");
+    EXPECT_EQ(with([&] { --b().written->value; }), "");
+    EXPECT_EQ(with([&] { b().replicas->front().sync_state = "async"; }), "");
+    EXPECT_EQ(with([&] { b().replicas->front().sent.reset(); }), "");
+    EXPECT_EQ(with([&] { b().replicas.reset(); }), "");
+}
+
+TEST_F(FailingPrimary, OneThatItsAgentCannotInspectIsGivenUp) {
+    view.host->process = Process::unknown;
+    go_down(Reach::refused);
+    expect_only_after(10s, "fence");
+    EXPECT_EQ(with([&] { policy.managed = false; }), "");
+    EXPECT_EQ(with([&] { b().reach = Reach::stalled; }), "");
+    EXPECT_EQ(with([&] { view.host->process = Process::running; }), "");
+    EXPECT_EQ(with([&] { view.host->disk_stalled = true; }), "");
+
+    state.serving_since.reset();
+    after(50s - 1ms);
+    EXPECT_EQ(decide().wish.kind, LeaseWishKind::keep);
+    after(1ms);
+    EXPECT_EQ(decide().wish.kind, LeaseWishKind::none);
+    view.host->process = Process::running;
+    EXPECT_EQ(decide().wish.kind, LeaseWishKind::keep);
+    view.host->process = Process::unknown;
+    state.serving_since = state.local_started_at = view.at;
+    EXPECT_EQ(decide().wish.kind, LeaseWishKind::keep);
+}
+
+TEST_F(FailingPrimary, WithoutItsMembershipItKeepsItsSynchronousStandbys) {
+    b().synchronous_standby_names = "ANY 1 (x)";
+    EXPECT_EQ(decide().actions.size(), 1U);
+    b().members = {1, 1};
+    EXPECT_EQ(decide().actions.size(), 0U);
+    policy.members = b().members;
+    EXPECT_EQ(decide().actions.size(), 1U);
+}
+
 TEST(Guarantee, CountsOnNoNodeThatDoesNotWork) {
     WatchedCluster cluster;
     const auto survives_without = [&](const char* lost) {
@@ -284,12 +338,12 @@ TEST(Guarantee, CountsOnNoNodeThatDoesNotWork) {
 }
 
 TEST(Guarantee, NorOnOneThatCannotBeReconfigured) {
-    for (const auto* items :
-         {"alert=check_failed", "alert=start_would_fail", "alert=check_failed alert=start_would_fail"}) {
+    for (const std::string alert : {"check_failed", "start_would_fail", "state_unwritable", "backup_failed"}) {
         WatchedCluster cluster;
-        cluster.reports(cluster.c(), std::string{"promises "} + items);
-        EXPECT_EQ(outlook_without(called("a"), cluster.view, cluster.policy).primary.has_value(),
-                  std::strchr(items, ' ') == nullptr);
+        cluster.policy.nodes[2].nofailover = true;
+        cluster.reports(cluster.c(), "promises alert=" + alert);
+        const auto reasons = outlook_without(called("a"), cluster.view, cluster.policy).reasons;
+        EXPECT_EQ(std::ranges::count(reasons, Rule::standbys_missing, &Reason::rule), alert == "backup_failed" ? 0 : 1);
     }
     for (const auto* items : {"locked_out=1", "sick=not_serving", "alert=check_failed alert=start_would_fail"}) {
         WatchedCluster cluster;
