@@ -116,7 +116,9 @@ void track_commits(State& state, const View& view) {
     }
     const auto before = state.last_commit;
     for (const auto& node : view.nodes) state.last_commit = std::max(state.last_commit, node.last_commit);
-    if (before != 0 && state.last_commit > before) state.committed_at = view.at;
+    // Those that wait for a WAL sender are committed, but not acknowledged.
+    if (before != 0 && state.last_commit > before && !sender_fault(*view.local_node(), view))
+        state.committed_at = view.at;
 }
 
 void track_remedies(Remedies& known, const View& view, const Policy& policy) {

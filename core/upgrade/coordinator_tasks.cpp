@@ -4,6 +4,7 @@
 
 #include "failover/promises.hpp"
 #include "node/state_store.hpp"
+#include "server/data_directory/structure.hpp"
 #include "upgrade/background_pause.hpp"
 #include "upgrade/carry_over.hpp"
 #include "upgrade/layout.hpp"
@@ -34,6 +35,9 @@ class CoordinatorTasks final : public PrimaryTasks {
         record_.superuser = survey->superuser;
         auto created = create_new_copy();
         if (!created) return created;
+        // From the next step on, no standby takes over from a primary that does not start.
+        if (const auto damage = server::structural_damage(record_.old_copy.paths.data_dir); !damage.empty())
+            return fail("the server would not start again: " + damage, "see `pgcm status`");
         // After a power loss, the first run of pg_upgrade uses this directory as it is.
         return sync_data_directory(record_.new_copy).map([&] { return *created; });
     }

@@ -46,7 +46,9 @@ ONE_NODE = ("primary", "standby")
 # --- files
 
 def files_below(path):
-    return [file for file in [path, *sorted(path.rglob("*"))] if file.is_file()]
+    """Configuration files are targets of their own."""
+    below_it = [file for file in sorted(path.rglob("*")) if file.name not in CONFIGURATION]
+    return [file for file in [path, *below_it] if file.is_file()]
 
 
 def remove(path, _):

@@ -9,6 +9,7 @@ D. A restore discards the commits between its target and its end.
 E. A promised time may be exceeded by SLACK, because several clusters share the machine.
 F. An upgrade or a restore holds the agents, as its plan says. If the fault stops it, the alert's command must bring
    commits back, and no host is killed while it runs.
+G. Clients that a valid pg_hba.conf rejects need not commit. pgcm cannot tell a lost rule from a removed one.
 """
 import collections
 import datetime
@@ -69,10 +70,15 @@ class Oracle:
         self.began, self.violations, self.outage = time.monotonic(), [], None
 
     def require(self, rule, condition, what):
-        if not condition:
+        if not condition and not (rule in (2, 3) and self.are_clients_rejected()):
             say(f"VIOLATION of rule {rule}: {what}")
             self.violations.append(f"{rule}: {what}")
         return condition
+
+    def are_clients_rejected(self):
+        primary = self.site.cluster.primary()
+        errors = [text for at, node, text in self.clients.errors if at > self.began and primary and node == primary.name]
+        return errors and "no pg_hba.conf entry" in errors[-1]
 
     def status(self):
         return self.site.status(avoiding=self.struck)
@@ -145,6 +151,8 @@ class Oracle:
         while not wait(self.is_healthy, HEALING, pause=3):
             status = self.told_status()
             remedies = [remedy for remedy in remedies_of(status) if remedy not in tried]
+            if not status.get("primary"):  # "if it cannot go on"
+                remedies.sort(key=lambda remedy: "--abandon" not in remedy[0])
             if not self.require(5, remedies and len(tried) < 2, f"not healthy after {tried}: {summary(status)}"):
                 return
             command, name = remedies[0]

@@ -199,8 +199,9 @@ Result<Survey> survey(const ServerFiles& place) {
     if (const auto wal = place.data_dir + "/pg_wal"; is_link(wal)) survey.wal_directory = real_place(wal);
     if (survey.host.directory_role == DataDirectoryRole::empty) return survey;
     const auto version = major_version(place.data_dir);
-    if (!version) return fail(version.error());
-    survey.major_version = *version;
+    // A clone must be able to replace a damaged one.
+    if (!version && !exists(place.data_dir + "/global").value_or(false)) return fail(version.error());
+    survey.major_version = version.value_or(0);
     survey.timeline = timeline_of_wal(place.data_dir);
     if (control) {
         survey.shut_down = control->shut_down();

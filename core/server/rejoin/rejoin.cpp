@@ -108,6 +108,7 @@ std::string Rejoin::against_rewind() const {
     if (!settings().commands.rewind.empty()) return {};
     if (survey_.missing.contains("pg_rewind")) return "there is no pg_rewind in " + settings().bin_dir;
     if (!visible()) return "there is no data directory";
+    if (survey_.major_version == 0) return "PG_VERSION is damaged";
     if (!survey_.traces_changes) return "it needs wal_log_hints = on or data checksums";
     if (!survey_.full_page_writes) return "it needs full_page_writes = on";
     // Two histories of one number look the same to pg_rewind, which then does nothing (FACTS.md 1); and of a former

@@ -281,7 +281,9 @@ TEST_F(FailingPrimary, AWalSenderThatSendsNothingIsAFault) {
     b().replicas = {{"c", {}, "streaming", "quorum", c().received, {}, {}}};
     b().written = Lsn{c().received->value + 1};
     b().commit_wait = c().wal_receiver->message_age = 5s;
+    ++b().last_commit;
     after(0s);
+    ++b().last_commit;
     expect_only_after(25s, "fence");
     EXPECT_EQ(with([&] { b().commit_wait = 4999ms; }), "");
     EXPECT_EQ(with([&] { c().wal_receiver->message_age = 4999ms; }), "");
