@@ -112,7 +112,9 @@ void HostChecks::refresh(BootTime now) {
         const BackupFiles backup{true, exists(node::backup_request_path(state_dir)).value_or(false),
                                  node::load_backup_status(state_dir)};
         auto alerts = check_host(node, data_dir, state_dir);
-        if (const auto& status = backup.status; status && !(status->error + status->backup_error).empty())
+        // No later backup of a standby would clear the error of its last one.
+        if (const auto& status = backup.status;
+            status && (!status->error.empty() || (status->was_primary && !status->backup_error.empty())))
             alerts.push_back({AlertCode::backup_failed,
                               Severity::warning,
                               node,

@@ -10,6 +10,7 @@
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
 #include "model/decision.hpp"
+#include "model/request_expiry.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -243,16 +244,21 @@ void drop_obsolete_promises(State& state, const View& view, const Observation& p
 }
 
 // The delay after a failed action grows to minutes. Commits that lack a standby must not wait that long once the cause
-// is gone.
-void hasten_retry(ActionKind kind, State& state, const View& view, const Policy& policy, const Observation& primary) {
-    constexpr auto longest_delay = 4s;
-    const auto retry = state.not_before.find(std::string(name_of(kind)));
-    if (retry == state.not_before.end()) return;
+// is gone, and neither must an operator.
+void hasten_retries(State& state, const View& view, const Policy& policy, const Observation& primary) {
+    const auto hasten = [&](ActionKind kind) {
+        constexpr auto longest_delay = 4s;
+        const auto retry = state.not_before.find(std::string(name_of(kind)));
+        if (retry != state.not_before.end()) retry->second = std::min(retry->second, view.at + longest_delay);
+    };
+    if (primary.rebuild && primary.rebuild->node == view.local && stands(*primary.rebuild, view))
+        hasten(ActionKind::rejoin);
 
     const auto streaming = std::ranges::count_if(view.nodes, [&](const Observation& node) {
         return may_be_waited_for(node.node, primary.node, policy) && streams(node, primary, policy);
     });
-    if (streaming < policy.synchronous_standbys()) retry->second = std::min(retry->second, view.at + longest_delay);
+    if (policy.sync_strict && streaming < policy.synchronous_standbys())
+        for (const auto kind : {ActionKind::follow, ActionKind::mark}) hasten(kind);
 }
 
 }  // namespace
@@ -298,9 +304,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     look_at_local(state, view, policy, serving);
     track_service(state, view, policy);
     track_standby(state, view);
-    if (policy.sync_strict && serving.size() == 1)
-        for (const auto kind : {ActionKind::follow, ActionKind::mark})
-            hasten_retry(kind, state, view, policy, *serving.front());
+    if (serving.size() == 1) hasten_retries(state, view, policy, *serving.front());
     if (!policy.sync_strict) give_up_lost_standbys(state, before, view, policy);
     return state;
 }

@@ -295,6 +295,10 @@ class LocalExecutor final : public ActionExecutor {
                                          reach(to).set("application_name", clone_session(site.node)), to.str(),
                                          site.command_timeout};
         if (!dry_run_) (void)co_await primary.ask("SELECT 1");
+        // The operator may have removed the cause for which the agent has given up.
+        const auto last = co_await local_node_.data().read_operation();
+        if (!dry_run_ && last && *last && (*last)->step == failed_step)
+            (void)co_await local_node_.data().remove_operation();
 
         auto report = told(co_await server::rejoin(site, std::move(request)));
         if (dry_run_ || (!report && report.error().code == ErrorCode::interrupted)) co_return report;

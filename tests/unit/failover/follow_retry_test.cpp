@@ -36,4 +36,18 @@ TEST_F(FailedFollow, KeepsItsDelayIfNoCommitWaits) {
     EXPECT_EQ(delay_after(5min), 5min);
 }
 
+TEST_F(FailedFollow, ARequestedRebuildDoesNotWaitForLong) {
+    const auto delay = [&] {
+        state.not_before["rejoin"] = view.at + 5min;
+        return update().not_before.at("rejoin") - view.at;
+    };
+    EXPECT_EQ(delay(), 5min);
+    a().rebuild.emplace().node = called("c");
+    EXPECT_EQ(delay(), 5min);
+    a().rebuild->node = called("b");
+    EXPECT_EQ(delay(), 4s);
+    view.taken_at += 1h;
+    EXPECT_EQ(delay(), 5min);
+}
+
 }  // namespace pgcm::failover::follow_retry_test
