@@ -215,7 +215,7 @@ std::optional<NodeName> switchover_target(const View& view, const State& state, 
         if (!against_switchover(view, state, policy, node.node).empty()) continue;
         if (needs_forced_switchover(node, *serving.front(), view)) continue;
         const auto fitness = [&](const Observation& standby) {
-            return std::pair{is_sound(standby.node, view, policy),
+            return std::pair{is_sound(standby.node, view, policy) || has_other_libraries(serving.front()->node, view),
                              policy.sync_strict && is_synchronous(*serving.front(), standby.node)};
         };
         const bool before =

@@ -214,7 +214,9 @@ class LossAnalysis {
                         return is_logged_in(candidate, voter, view_) && !(voter.vote && voter.vote->stranger) &&
                                !is_vote_stuck(voter, policy_);
                     });
-        if (!can_act(candidate)) outlook_.reasons.push_back({Rule::not_serving, candidate.node, {}});
+        if (!can_act(candidate))
+            outlook_.reasons.push_back(
+                {Rule::not_serving, candidate.node, {{"as", "a successor"}, {"message", "see its alerts"}}});
 
         const auto takes_part = [&](const Observation& node) {
             return is_streaming_standby(node) && has_agent(node, view_, policy_) && can_act(node) &&

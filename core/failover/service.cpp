@@ -69,8 +69,11 @@ std::optional<NodeName> working_successor(const DecisionContext& context) {
             node.reach = Reach::refused;
         node.asked_at = view.at;
     }
-    const auto needed = std::max<std::int64_t>(promises_needed(view, state, policy), policy.synchronous_standbys() + 1);
-    if (counts_nodes(policy) && !policy.sync_adaptive && working < needed) return std::nullopt;
+    if (counts_nodes(policy) && !policy.sync_adaptive) {
+        const auto needed =
+            std::max<std::int64_t>(promises_needed(view, state, policy), policy.synchronous_standbys() + 1);
+        if (working < needed) return std::nullopt;
+    }
     return elect(after, state, policy).winner;
 }
 

@@ -164,7 +164,7 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::logins_fail, "every login to {node|the local server} fails[: {message}][ (SQLSTATE {sqlstate})]"},
     {Rule::standby_hangs, "{node|the local standby} has not responded[ for {since_ms}], so it is restarted"},
     {Rule::not_serving,
-     "{node|the local server} does not serve[: {message}][ (SQLSTATE {sqlstate})][, {left_ms} left]"},
+     "{node|the local server} does not serve[ as {as}][: {message}][ (SQLSTATE {sqlstate})][, {left_ms} left]"},
     {Rule::remedies_spent,
      "{node|the local server} stays: a restart or failover cannot help, or was tried within the hour"},
     {Rule::replay_stalled, "{node|the standby} does not replay its WAL[ beyond {lsn}]"},

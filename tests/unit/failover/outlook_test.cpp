@@ -110,7 +110,8 @@ TEST(Outlook, PromisesNoTimeDuringAnOperation) {
     for (const bool is_due : {false, true}) {
         Cluster planned, switching, rebuilding;
         planned.a().planned.emplace().not_before = WallTime{is_due ? 0s : 1s};
-        switching.a().switchover.emplace().until = rebuilding.a().rebuild.emplace().at = WallTime{is_due ? 1s : -1h};
+        switching.a().switchover.emplace().to = called("b");
+        switching.a().switchover->until = rebuilding.a().rebuild.emplace().at = WallTime{is_due ? 1s : -1h};
         for (const auto* cluster : {&planned, &switching, &rebuilding})
             EXPECT_EQ(cluster->without("b"), is_due ? "a" : "a 0");
     }

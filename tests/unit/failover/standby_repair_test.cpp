@@ -160,7 +160,8 @@ TEST_F(FailingStandby, AndOneThatDoesNotServeOnce) {
     EXPECT_EQ(with([&] { state.backed_since.clear(), lose(b(), Reach::rejecting), b().sqlstate = "3D000"; }), "stop");
 
     state.standby_restarted_at = view.at;
-    EXPECT_EQ(after(1h), "");
+    EXPECT_EQ(after(1h), "rejoin");
+    EXPECT_EQ(with([&] { view.host->service_fault->sqlstate = "53200"; }), "");
     view.host->service_fault.reset();
     state.standby_restarted_at = view.at;
     after(5min - 1ms);
