@@ -20,10 +20,15 @@ at 1s alerts: degraded
     warning   operation_failed        c
     warning   replication_refused     c
     warning   check_failed            c
-    warning   failover_impossible     a  rule commits_would_wait, about b, within_reach 0, needed 1
+    warning   failover_impossible     a  rule not_serving, about b, as 'a successor', message 'see its alerts'
     notice    upgrade_unfinished      a
 at 1s without b a: writes stop
+    not_serving         b  as 'a successor', message 'see its alerts'
+    standbys_missing    b  in_hand 0, needed 2
     commits_would_wait  b  within_reach 0, needed 1
+    not_serving         c  as 'a successor', message 'see its alerts'
+    standbys_missing    c  in_hand 0, needed 2
+    commits_would_wait  c  within_reach 0, needed 1
 at 1s without b c: a commits
 at 3s alerts: degraded
     critical  commits_not_durable     a  setting synchronous_commit, value off
@@ -38,5 +43,5 @@ at 3s alerts: degraded
     warning   replication_refused     c
     warning   check_failed            c
     warning   agent_cannot_connect    c  server b
-    warning   failover_impossible     a  rule standbys_missing, about b, in_hand 1, needed 2
+    warning   failover_impossible     a  rule not_serving, about b, as 'a successor', message 'see its alerts'
     notice    upgrade_unfinished      a

@@ -17,5 +17,5 @@ at 1s alerts: degraded
     warning  restore_unfinished   b
     warning  agent_status_hidden  c
     warning  agent_missing        c
-    warning  failover_impossible  a  rule agent_missing, about c
+    warning  failover_impossible  a  rule not_serving, about b, as 'a successor', message 'see its alerts'
     warning  hba_differs          b  line 1, only_on a

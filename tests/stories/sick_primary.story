@@ -23,7 +23,7 @@ at 1s alerts a: degraded
     warning   sync_degraded        a  synchronous 0, wanted 1, names ''
     warning   disk_unwritable      b
     warning   answers_late         c
-    warning   failover_impossible  a  rule not_serving, about b
+    warning   failover_impossible  a  rule not_serving, about b, as 'a successor', message 'see its alerts'
 at 32s ask a: set_sync_names a '*'
     primary_healthy       a
     primary_sick          a  why disk_unwritable
