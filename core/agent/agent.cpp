@@ -321,8 +321,10 @@ void Agent::keep_members(const config::Membership& members) {
     };
     around_.disk.submit(
         [directory = config_.state_dir, text = config::members_document(members, config_.cluster), done] {
-            done(make_directory(directory).and_then(
-                [&] { return node::write_durably(config::members_path(directory), text); }));
+            const auto path = config::members_path(directory);
+            if (refusal(path, to_read) == std::errc::permission_denied)
+                (void)remove_file(path);  // a write keeps its mode
+            done(make_directory(directory).and_then([&] { return node::write_durably(path, text); }));
         });
 }
 

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "agent/data_directory_lock.hpp"
+#include "agent/lost_members.hpp"
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
 #include "http/server.hpp"
@@ -40,6 +41,7 @@ class Runner {
         if (options_.acts) {
             if (options_.for_real()) workers_.check_markers();
             if (auto ready = options_.dry_run ? Result<void>{} : claim_node(); !ready) return fail(ready.error());
+            if (auto ready = check_members(); !ready) return fail(ready.error());
             auto [state, problem] = node::load_state(config_.state_dir, boot_);
             if (!problem.empty()) log_.say(node::Level::warning, "state", problem);
             remembered = std::move(state);
@@ -126,6 +128,15 @@ class Runner {
         if (auto claimed = claim_data_directory(config_.server.data_dir); !claimed) return claimed;
         disk_.maintain_reserve(config_.state_dir);
         return {};
+    }
+
+    Result<void> check_members() {
+        if (!options_.for_real() || workers_.is_agent_held()) return {};
+        return demote_if_members_are_lost(config_).map([this](bool is_demoted) {
+            if (is_demoted)
+                log_.say(node::Level::warning, "members",
+                         "the server has slots of unknown nodes, so it starts as a standby");
+        });
     }
 
     Result<void> claim_data_directory(const std::string& data_dir) {

@@ -84,7 +84,7 @@ bool ServiceCheck::is_due(const View& view) {
     };
     const bool is_urgent =
         pending_since_ || view.at < written_at_ + idle_after || std::ranges::any_of(view.nodes, fails);
-    if (is_urgent) databases_due_at_ = view.at;
+    if (is_urgent || view.local_node()->replay_age.value_or(idle_after) < idle_after) databases_due_at_ = view.at;
     return is_urgent || waited >= idle_period;
 }
 

@@ -115,13 +115,13 @@ class LostDirectories(WithApplication):
         self.assert_heals()
         self.assert_stayed()
 
-    def test_2_a_former_primary_without_it_acknowledges_nothing(self):
+    def test_2_a_former_primary_without_it_starts_as_a_standby(self):
         self.cluster.lose_host(self.primary)
         self.assert_replaced()
         (self.primary.state / "members.json").unlink()
         self.cluster.start_agents(self.primary)
         self.assert_heals()
-        self.assertNotIn("synchronous_standby_names is now ''", self.primary.log())
+        self.assertNotIn("start_primary", self.primary.log())
 
     def test_3_a_clone_listens_where_the_lost_server_did(self):
         standby = self.standbys[-1]
