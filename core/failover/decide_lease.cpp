@@ -174,7 +174,7 @@ bool gave_up_on(const DecisionContext& context) {
     if (local.reach == Reach::accepting || alive || !state.local_down_since) return false;
     const auto since = *std::max({state.local_down_since, state.local_started_at, state.committed_at});
     // What does not even stop, after it gave way, is not waited for.
-    if (state.gave_way && hangs) return view.at >= since;
+    if (state.gave_way && hangs) return true;
     // An agent that cannot inspect its server will not start it either.
     const bool is_blind = policy.managed && local.reach == Reach::refused && view.host &&
                           view.host->process == Process::unknown && !hangs;

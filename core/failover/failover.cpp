@@ -325,7 +325,7 @@ bool Failover::is_fence_due(const View& view) const {
     if (!view.host || view.host->looked_at < *fenced_at_) return false;
 
     const bool may_run = view.host->process == Process::running || view.local_node()->reach != Reach::refused;
-    return may_run || fences_in_a_row_ == 0 || view.at >= *fenced_at_ + back_off(policy_, fences_in_a_row_ - 1);
+    return may_run || view.at >= *fenced_at_ + back_off(policy_, std::max(fences_in_a_row_ - 1, 0));
 }
 
 // The actions that may begin now: none while others run or before their outcome was seen. Fencing waits for nothing.

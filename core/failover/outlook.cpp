@@ -55,8 +55,7 @@ bool runs_operation(const Observation& primary, const View& view) {
 }
 
 bool can_replicate(const Observation& node, const View& view) {
-    return is_dependable(node, view) &&
-           std::ranges::count(host_alerts_of(node, view), AlertCode::replication_refused, &Alert::code) == 0;
+    return std::ranges::count(host_alerts_of(node, view), AlertCode::replication_refused, &Alert::code) == 0;
 }
 
 // It could not do its part in a failover.
@@ -68,7 +67,8 @@ bool is_impaired(const Observation& voter, const Observation& primary, const Vie
         return other->reach == Reach::accepting && !is_logged_in(voter, *other, view);
     };
     const bool follows = &voter == &primary || receives_wal(voter, primary, view, policy);
-    return !follows || std::ranges::any_of(view.voters(), misses) || !can_replicate(voter, view);
+    return !follows || std::ranges::any_of(view.voters(), misses) || !can_replicate(voter, view) ||
+           !is_dependable(voter, view);
 }
 
 class LossAnalysis {

@@ -99,8 +99,9 @@ bool may_replace_data(const DecisionContext& context, const Observation& primary
     const auto& [view, state, policy, local, serving, decision] = context;
     const bool is_other_repairing = std::ranges::any_of(view.nodes, [&](const Observation& node) {
         // Of two that wait for their turn, the first goes on.
-        const bool goes_first = node.reach != Reach::accepting || node.node < context.local.node;
-        return node.node != context.local.node && goes_first && is_repairing(node, context.view, context.policy);
+        const bool goes_first =
+            node.reach == Reach::accepting ? node.node < context.local.node : node.node != context.local.node;
+        return goes_first && is_repairing(node, context.view, context.policy);
     });
     return policy.find(local.node)->delay == 0ms && !reports_fault(primary.node, view, policy) && !is_other_repairing;
 }

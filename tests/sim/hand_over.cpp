@@ -70,6 +70,7 @@ void Agent::see_where_it_ends(const RunningHandOver& running) {
     after(4ms, [this, running] {
         const auto& server = world_.server(node_);
         if (server.state != ServerState::down || world_.host(node_).disk_stuck) return end(running, &failed);
+        if (world_.host(node_).starts_fail) return end(running, &failed);  // its shutdown is not clean either
         running->end = server.position();
         wait_until_received(running);
     });

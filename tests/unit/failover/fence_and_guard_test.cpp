@@ -39,6 +39,39 @@ TEST(GuardDeadline, is_not_postponed_by_a_late_fence_for_a_higher_term) {
     EXPECT_EQ(agent.guard(), before);
 }
 
+TEST(RepeatedFence, backs_off_unless_a_server_may_run) {
+    Primary agent;
+    const auto fences_after = [&](nanoseconds time) {
+        agent.now += time;
+        agent.turn();
+        const bool fences = agent.begins(ActionKind::fence);
+        if (fences) agent.learn(ActionEnded{the_fence});
+        return fences;
+    };
+    agent.show_higher_term();
+    agent.local().reach = Reach::refused;
+    agent.view.host->process = Process::unknown;
+    EXPECT_TRUE(fences_after(0s));
+    EXPECT_FALSE(fences_after(999ms));
+    EXPECT_TRUE(fences_after(1ms));
+    EXPECT_FALSE(fences_after(1s));
+
+    agent.view.host->process = Process::running;
+    EXPECT_TRUE(fences_after(0s));
+    agent.view.host->process = Process::unknown;
+    agent.local().reach = Reach::stalled;
+    EXPECT_TRUE(fences_after(0s));
+
+    // Once it has been seen to stop, the delays begin anew.
+    agent.be_down();
+    EXPECT_FALSE(fences_after(0s));
+    agent.local().reach = Reach::accepting;
+    EXPECT_TRUE(fences_after(0s));
+    agent.local().reach = Reach::refused;
+    agent.view.host->process = Process::unknown;
+    EXPECT_TRUE(fences_after(1s));
+}
+
 TEST(GuardDeadline, stays_until_the_fence_has_ended) {
     Primary agent;
     agent.show_higher_term();

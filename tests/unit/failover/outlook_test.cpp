@@ -104,6 +104,18 @@ TEST(Outlook, AFullServerLocksItsAgentOut) {
     Cluster cluster;
     cluster.c().sqlstate = "53300";
     EXPECT_EQ(cluster.tolerance(), 0);
+
+    Cluster five{cluster_of(0b11111, 2)};
+    five.policy.nodes[2].nofailover = true;
+    five.c().sqlstate = "53300";
+    EXPECT_EQ(five.tolerance(), 1);
+}
+
+TEST(Outlook, ATimerThatHasStoppedTakesNoPart) {
+    Cluster cluster;
+    cluster.stop_agent(cluster.c());
+    cluster.c().timer_run = TimerRun{1h, ""};
+    EXPECT_EQ(cluster.without("a"), "standbys_missing b;commits_would_wait b;");
 }
 
 TEST(Outlook, PromisesNoTimeDuringAnOperation) {

@@ -5,6 +5,7 @@
 #include "failover/outlook.hpp"
 #include "stepped_agent.hpp"
 #include "strict_cluster.hpp"
+#include "two_nodes.hpp"
 #include "watched_cluster.hpp"
 
 namespace pgcm::failover {
@@ -144,6 +145,7 @@ TEST_F(FailingPrimary, IsRestartedIfAFailoverIsWorseOrImpossible) {
     EXPECT_EQ(with([&] { lose(a(), Reach::silent); }), "stop");
     EXPECT_EQ(with([&] { c().rules.erase(agent_session(a().node)); }), "stop");
     EXPECT_EQ(with([&] { a().wal_receiver.reset(); }), "give_way");
+    EXPECT_EQ(with([&] { reports("b", ""); }), "give_way");
     EXPECT_EQ(with([&] { a().asked_at -= 1min; }), "give_way");
     EXPECT_EQ(with([&] { reports("a", "sick=not_serving"); }), "");
 
@@ -275,6 +277,10 @@ TEST_F(FailingPrimary, OnlySomeErrorsShowDamage) {
     }
     go_down(Reach::rejecting, "57P03");
     EXPECT_FALSE(shows_damage(view));
+    go_down(Reach::stalled);
+    EXPECT_TRUE(service_fault(view).value().is_silent);
+    view.host->process = Process::stopped;
+    EXPECT_FALSE(service_fault(view));
 }
 
 TEST_F(FailingPrimary, AWalSenderThatSendsNothingIsAFault) {
@@ -323,6 +329,24 @@ TEST_F(FailingPrimary, WithoutItsMembershipItKeepsItsSynchronousStandbys) {
     EXPECT_EQ(decide().actions.size(), 0U);
     policy.members = b().members;
     EXPECT_EQ(decide().actions.size(), 1U);
+}
+
+struct FailingPrimaryOfTwo : TwoNodes {
+    FailingPrimaryOfTwo() : TwoNodes("a") {}
+};
+
+TEST_F(FailingPrimaryOfTwo, NeedsNoSecondStandby) {
+    policy.on_crash = OnCrash::automatic;
+    view.lease->term = mark.term;
+    view.lease->valid_until = view.at + policy.lease_ttl;
+    view.host->service_fault = ServiceFault{view.at - 1min, false, "3D000", ""};
+    EXPECT_EQ(decide().actions, (std::vector<Action>{{ActionKind::give_way, called("b"), ""}}));
+}
+
+TEST_F(FailingPrimaryOfTwo, ContinuesAloneOnlyIfItsAgentCanAct) {
+    EXPECT_TRUE(outlook_without(called("b"), view, policy).primary);
+    publish("a", record(in_sync), " alert=state_unwritable");
+    EXPECT_FALSE(outlook_without(called("b"), view, policy).primary);
 }
 
 TEST(Guarantee, CountsOnNoNodeThatDoesNotWork) {
@@ -389,7 +413,11 @@ TEST(ActionWithoutEffect, BacksOffUntilItIsNoLongerWanted) {
             EXPECT_TRUE(agent.failover.failures().empty());
             const auto action = agent.begin(ActionKind::set_retry_interval);
             agent.turn();
+            agent.now += 1ms;
             agent.learn(ActionEnded{action});
+            agent.local().wal_retrieve_retry_interval = "100ms";
+            agent.learn(ScanPeriodOver{});  // with a probe from before the action
+            agent.local().wal_retrieve_retry_interval = "5s";
         }
         agent.turn();
         EXPECT_FALSE(agent.last.begin);
@@ -398,6 +426,41 @@ TEST(ActionWithoutEffect, BacksOffUntilItIsNoLongerWanted) {
         agent.local().wal_retrieve_retry_interval = "100ms";
         agent.turn();
     }
+}
+
+TEST(ActionWithoutEffect, ASuccessDoesNotExcuseALaterFailure) {
+    SteppedAgent agent{Quorum::any};
+    agent.be_standby_of_b();
+    agent.stream_from_b();
+    agent.local().wal_retrieve_retry_interval = "5s";
+    agent.learn(ActionEnded{agent.begin(ActionKind::set_retry_interval)});
+    EXPECT_EQ(agent.state().follows_in_vain, 0);
+    agent.fail(agent.begin(ActionKind::set_retry_interval));
+    agent.local().wal_retrieve_retry_interval = "100ms";
+    agent.turn();
+    EXPECT_EQ(agent.failover.failures().size(), 1U);
+}
+
+TEST(ActionWithoutEffect, TheRestartOfAStandbyIsRemembered) {
+    SteppedAgent agent{Quorum::any};
+    agent.be_standby_of_b();
+    agent.view.host->service_fault = ServiceFault{agent.now - 1min, false, "53200", ""};
+    agent.begin(ActionKind::stop);
+    EXPECT_EQ(agent.state().standby_restarted_at, agent.now);
+}
+
+TEST(ActionWithoutEffect, ACandidateYieldsAfterItsSecondFailure) {
+    PromisingAgent agent;
+    const auto promotion = agent.begin_promotion();
+    for (const auto reported : {Sickness::none, Sickness::not_serving}) {
+        agent.fail(promotion);
+        agent.turn();
+        EXPECT_EQ(agent.status().sick, reported);
+    }
+    agent.c().role = Role::primary;
+    agent.c().mark->term = 9;
+    agent.turn();
+    EXPECT_EQ(agent.status().sick, Sickness::none);
 }
 
 }  // namespace

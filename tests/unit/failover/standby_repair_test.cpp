@@ -84,6 +84,8 @@ TEST_F(FailingStandby, RejoinsOnlyForAFaultThatIsShownToBeLocal) {
     EXPECT_FALSE(is_beyond_restart(state));
     state.standby_restarted_at = view.at;
     EXPECT_EQ(after(2s), "rejoin");
+    EXPECT_EQ(with([&] { state.follows_in_vain = 1, view.host->service_fault = {view.at, false, "3D000", ""}; }), "");
+    EXPECT_EQ(with([&] { state.follows_in_vain = 1, pass(2s); }), "follow");
     EXPECT_EQ(with([&] { state.follows_in_vain = 1; }), "");
     EXPECT_EQ(with([&] { b().replayed = b().received, state.stalled_replay.reset(), pass(15s); }), "");
     EXPECT_EQ(with([&] { c().wal_receiver.reset(); }), "");
@@ -104,6 +106,9 @@ TEST_F(FailingStandby, RejoinsOnlyForAFaultThatIsShownToBeLocal) {
 TEST_F(FailingStandby, OneThatIsDownRejoinsUnderTheSameLimits) {
     lose(b(), Reach::rejecting);
     state.local_started_at = view.at - 1s;
+    EXPECT_EQ(after(1min), "");
+    b().message = "could not fork";
+    after(0s);
     EXPECT_EQ(after(1min), "");
     b().sqlstate = "3D000";
     for (int round = 0; round < 2; ++round) {
@@ -231,6 +236,9 @@ TEST(SwitchoverTarget, HasMatchingLibrariesUnlessThePrimaryHasNone) {
     EXPECT_EQ(target(), "b");
     cluster.reports(cluster.b(), "promises alert=libraries_differ");
     EXPECT_EQ(target(), "c");
+    cluster.policy.nodes[2].nofailover = true;
+    EXPECT_EQ(target(), "");
+    cluster.policy.nodes[2].nofailover = false;
     cluster.reports(cluster.a(), "promises alert=libraries_differ");
     EXPECT_EQ(target(), "b");
 }
