@@ -443,7 +443,8 @@ bool Failover::has_come_through(const View& view) const {
 // What failed on the way there is over, but for what is still decided on.
 void Failover::settle_what_helped(const Decision& decision) {
     if (busy_) return;  // what is under way is not among what is wanted
-    for (const auto kind : {ActionKind::start, ActionKind::start_as_standby, ActionKind::follow, ActionKind::rejoin})
+    for (const auto kind :
+         {ActionKind::start, ActionKind::start_as_standby, ActionKind::follow, ActionKind::rejoin, ActionKind::promote})
         if (!wants(decision, kind)) settled(kind);
     state_.parted_from.reset();
 }

@@ -72,7 +72,9 @@ Word Failover::with_timed_items(Word word, const View& view) {
 
     // The first failure may have been a part of the cure, as a restart for a hung restore_command is.
     const auto promotion = failures_.find(std::string{name_of(ActionKind::promote)});
-    if (state_.no_primary_since && promotion != failures_.end() && promotion->second.in_a_row > 1)
+    const bool promotions_fail = promotion != failures_.end() && promotion->second.in_a_row > 1;
+    // Only this agent knows of either, so the others would wait for its candidacy.
+    if (state_.no_primary_since && (promotions_fail || (view.operation && is_being_rebuilt(*view.operation))))
         word.sick = Sickness::not_serving;
     if (word.promises && was_just_promoted(view, state_, policy_)) word.promotes = state_.asked;
     word.proxy_vote = proxy_voter_.vote();

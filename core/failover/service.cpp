@@ -233,8 +233,8 @@ std::optional<ServiceFault> overdue_fault(DecisionContext& context) {
 bool remedy_failing_primary(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     if (!state.serving_since || !policy.managed || policy.mode == FailoverMode::manual) return false;
-    // A sickness has its own rule, and so has a recovery that is worth waiting for.
-    if (local.sqlstate == login_unanswered || (local.sqlstate == cannot_connect_now && !prefers_failover(context)))
+    // Where a failover may lose commits, a sick primary shuts down in order, and a recovery is worth waiting for.
+    if ((local.sqlstate == login_unanswered || local.sqlstate == cannot_connect_now) && !prefers_failover(context))
         return false;
     const auto fault = overdue_fault(context);
     if (!fault) return false;

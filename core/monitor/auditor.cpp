@@ -241,10 +241,11 @@ std::string hba_sql() {
 }
 
 std::string file_errors_sql() {
-    // A change that waits for a restart is shown as an error, too.
+    // A change that waits for a restart is shown as an error, too. A setting that was removed has no name there.
     return "SELECT coalesce(json_agg(format('%s:%s: %s', sourcefile, sourceline, concat_ws(': ', name, error))), '[]')"
            " FROM pg_file_settings f WHERE error IS NOT NULL"
-           " AND NOT EXISTS (SELECT FROM pg_settings s WHERE s.name = f.name AND s.pending_restart)";
+           " AND NOT EXISTS (SELECT FROM pg_settings s WHERE s.pending_restart"
+           " AND coalesce(s.name = f.name, f.sourcefile IS NULL AND strpos(f.error, s.name) > 0))";
 }
 
 Result<std::vector<std::string>> read_file_errors(std::string_view text) try {

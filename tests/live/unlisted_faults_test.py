@@ -278,6 +278,16 @@ class SettingsRollback(DefaultCluster):
         self.cluster.healthy()
         self.assertEqual([node.value("SHOW shared_buffers") for node in self.cluster], 3 * ["128MB"])
 
+    def test_a_removed_setting_that_needs_a_restart_is_no_error(self):
+        path = self.primary.data / "postgresql.conf"
+        text = path.read_text()
+        self.addCleanup(self.primary.sql, "SELECT pg_reload_conf()")
+        self.addCleanup(path.write_text, text)
+        path.write_text(re.sub(r"(?m)^dynamic_shared_memory_type.*", "", text))
+        self.primary.sql("SELECT pg_reload_conf()")
+        until("it is pending", lambda: self.primary.sql("SELECT FROM pg_settings WHERE pending_restart"))
+        self.assertNotIn("settings_broken", self.cluster.pgcm(self.primary, "config", "check", "--json").out)
+
 
 class NearWraparound(Part):
     """An old prepared transaction holds VACUUM back, and about 2,000 transaction IDs are left."""

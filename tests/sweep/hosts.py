@@ -154,6 +154,9 @@ class Site:
             return node.agent and node.agent.send_signal(signal.SIGHUP if "reload" in words else signal.SIGKILL)
         asks = "--yes" in self.pgcm(node, *words, "--help", seconds=15)[1]
         code, output = self.pgcm(node, *words, *["--yes"] * asks, seconds=90)
+        if "or interrupt it" in output:
+            self.command.kill()
+            code, output = self.pgcm(node, *words, *["--yes"] * asks, seconds=90)
         say(f"exit {code}: {output[-600:] if code else ''}")
 
     def begin(self, moment, primary, standby):

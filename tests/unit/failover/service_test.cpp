@@ -105,7 +105,9 @@ TEST_F(FailingPrimary, IsFencedAfterSickAfterOfSilence) {
     EXPECT_EQ(decide().wish.kind, LeaseWishKind::none);
     EXPECT_EQ(decide().fence_at, view.at);
     EXPECT_EQ(decide().reasons.back().facts.size(), 1U);
-    EXPECT_EQ(with([&] { b().sqlstate = login_unanswered; }), "");
+    b().sqlstate = login_unanswered;
+    EXPECT_EQ(actions(), "fence");
+    EXPECT_EQ(with([&] { policy.on_crash = OnCrash::restart; }), "");
 }
 
 TEST_F(FailingPrimary, StaysWhileItsClientsCommit) {
@@ -461,6 +463,16 @@ TEST(ActionWithoutEffect, ACandidateYieldsAfterItsSecondFailure) {
     agent.c().mark->term = 9;
     agent.turn();
     EXPECT_EQ(agent.status().sick, Sickness::none);
+}
+
+TEST(ActionWithoutEffect, AndSoDoesOneWhoseRejoinIsUnfinished) {
+    PromisingAgent agent;
+    for (const std::string operation : {"promote", "rejoin"}) {
+        agent.view.operation.emplace().operation = operation;
+        agent.view.operation->step = failed_step;
+        agent.turn();
+        EXPECT_EQ(agent.status().sick == Sickness::not_serving, operation == "rejoin");
+    }
 }
 
 }  // namespace
