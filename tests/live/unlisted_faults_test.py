@@ -285,7 +285,7 @@ class SettingsRollback(DefaultCluster):
         self.addCleanup(path.write_text, text)
         path.write_text(re.sub(r"(?m)^dynamic_shared_memory_type.*", "", text))
         self.primary.sql("SELECT pg_reload_conf()")
-        until("it is pending", lambda: self.primary.sql("SELECT FROM pg_settings WHERE pending_restart"))
+        until("it is pending", lambda: self.primary.sql("SELECT name FROM pg_settings WHERE pending_restart"))
         self.assertNotIn("settings_broken", self.cluster.pgcm(self.primary, "config", "check", "--json").out)
 
 

@@ -20,9 +20,9 @@ std::string structural_damage(const std::string& data_dir) {
     // ALTER SYSTEM opens the old file for writing before it replaces it.
     if (exists(data_dir + "/postgresql.auto.conf").value_or(false))
         if (auto damage = check("postgresql.auto.conf", to_read | to_write); !damage.empty()) return damage;
-    for (const auto* name : {"", "base", "global", "pg_wal", "pg_wal/archive_status", "pg_logical", "pg_xact",
-                             "pg_multixact/members", "pg_multixact/offsets", "pg_twophase", "pg_tblspc", "pg_replslot",
-                             "pg_logical/mappings", "pg_logical/snapshots", "pg_notify", "pg_subtrans"})
+    for (const auto* name : {"", "base", "global", "pg_wal", "pg_logical", "pg_xact", "pg_multixact/members",
+                             "pg_multixact/offsets", "pg_twophase", "pg_tblspc", "pg_replslot", "pg_logical/mappings",
+                             "pg_logical/snapshots", "pg_notify", "pg_subtrans"})
         if (auto damage = check(name, to_read | to_write | to_run); !damage.empty()) return damage;
     return "";
 }
