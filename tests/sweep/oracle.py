@@ -77,7 +77,7 @@ class Oracle:
 
     def are_clients_rejected(self):
         primary = self.site.cluster.primary()
-        errors = [text for at, node, text in self.clients.errors if at > self.began and primary and node == primary.name]
+        errors = primary and [text for _, node, text in self.clients.errors if node == primary.name]
         return errors and "no pg_hba.conf entry" in errors[-1]
 
     def status(self):
