@@ -66,6 +66,7 @@ TEST(RepeatedFence, backs_off_unless_a_server_may_run) {
     agent.be_down();
     EXPECT_FALSE(fences_after(0s));
     agent.local().reach = Reach::accepting;
+    agent.show_votes_for("b", 9);
     EXPECT_TRUE(fences_after(0s));
     agent.local().reach = Reach::refused;
     agent.view.host->process = Process::unknown;
