@@ -399,7 +399,8 @@ void Failover::end(const Action& action, const std::optional<Error>& error, Boot
         if (attempt) state_.parted_from.reset();
         state_.standby_verified = action.kind == ActionKind::verify_sync && record_.verifying == state_.sync_record;
         if (action.kind == ActionKind::set_sync_names) settled(ActionKind::verify_sync);  // of an earlier return
-    } else if (error->code == ErrorCode::parted && action.kind == ActionKind::follow) {
+    } else if (error->code == ErrorCode::parted && action.kind == ActionKind::follow &&
+               state_.parted_from != action.node) {
         state_.parted_from = action.node;
     } else if (error->code != ErrorCode::interrupted) {
         hold_back(name, error->what, now);

@@ -475,5 +475,15 @@ TEST(ActionWithoutEffect, AndSoDoesOneWhoseRejoinIsUnfinished) {
     }
 }
 
+TEST(ActionWithoutEffect, AFollowThatLearnsNothingNewBacksOff) {
+    SteppedAgent agent{Quorum::any};
+    agent.be_standby_of_b();
+    const auto follow = agent.begin(ActionKind::follow);
+    for (const auto failures : {0U, 1U}) {
+        agent.fail(follow, ErrorCode::parted);
+        EXPECT_EQ(agent.failover.failures().size(), failures);
+    }
+}
+
 }  // namespace
 }  // namespace pgcm::failover
