@@ -5,8 +5,8 @@
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
-#include "failover/libraries.hpp"
 #include "failover/promises.hpp"
+#include "failover/soundness.hpp"
 #include "failover/sync_names.hpp"
 
 namespace pgcm::failover {

@@ -4,10 +4,10 @@
 
 #include "failover/contact.hpp"
 #include "failover/decide.hpp"
-#include "failover/libraries.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/sickness.hpp"
+#include "failover/soundness.hpp"
 #include "failover/standby_repair.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"

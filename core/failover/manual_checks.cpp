@@ -2,10 +2,10 @@
 
 #include "failover/agent_reports.hpp"
 #include "failover/elect.hpp"
-#include "failover/libraries.hpp"
 #include "failover/logical_slots.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
+#include "failover/soundness.hpp"
 #include "failover/sync_record.hpp"
 
 namespace pgcm::failover {

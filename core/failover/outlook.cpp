@@ -41,11 +41,6 @@ bool is_dependable(const Observation& node, const View& view) {
     return node.sqlstate.empty() && std::ranges::all_of(host_alerts_of(node, view), is_harmless);
 }
 
-// The session that holds its lock hangs, so the lock is neither renewed nor released.
-bool is_vote_stuck(const Observation& voter, const Policy& policy) {
-    return voter.vote && voter.vote->silent > policy.lease_ttl;
-}
-
 // It may stop another server at any moment.
 bool runs_operation(const Observation& primary, const View& view) {
     const auto& planned = primary.planned;
@@ -288,6 +283,10 @@ class LossAnalysis {
 };
 
 }  // namespace
+
+bool is_vote_stuck(const Observation& voter, const Policy& policy) {
+    return voter.vote && voter.vote->silent > policy.lease_ttl;
+}
 
 LossOutlook outlook_without(const NodeName& lost, const View& view, const Policy& policy) {
     const auto serving = primaries(view, cluster_system(view));

@@ -29,4 +29,7 @@ int confirming_standbys(const Policy& policy);
 // From the loss of the primary's host until the next commit.
 milliseconds expected_failover(const Policy& policy, bool by_promises, milliseconds round_trip);
 
+// The session that holds its lock hangs, so the lock is neither renewed nor released.
+bool is_vote_stuck(const Observation& voter, const Policy& policy);
+
 }  // namespace pgcm::failover

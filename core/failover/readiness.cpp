@@ -31,8 +31,7 @@ void add_agent_alerts(const Observation& node, const View& view, const Policy& p
 
     const auto voters = view.voters();
     const auto missed = std::ranges::find_if(voters, [&](const Observation* voter) {
-        const auto& vote = voter->vote;
-        const bool session_hangs = vote && vote->holder == node.node && vote->silent > policy.lease_ttl;
+        const bool session_hangs = is_vote_stuck(*voter, policy) && voter->vote->holder == node.node;
         return voter->reach == Reach::accepting && (session_hangs || !is_logged_in(node, *voter, view));
     });
     if (missed != voters.end())

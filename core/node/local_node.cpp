@@ -7,9 +7,9 @@
 #include <random>
 
 #include "failover/decide.hpp"
-#include "failover/libraries.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/soundness.hpp"
 #include "failover/standby_repair.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_record.hpp"

@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
-#include "failover/libraries.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/readiness.hpp"
+#include "failover/soundness.hpp"
 #include "watched_cluster.hpp"
 
 namespace pgcm::failover::outlook_test {

@@ -1,7 +1,7 @@
 #include "failover/standby_repair.hpp"
 
-#include "failover/libraries.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/soundness.hpp"
 #include "strict_cluster.hpp"
 #include "watched_cluster.hpp"
 

@@ -1,5 +1,6 @@
 #pragma once
-// A node whose collations or extensions do not match the data (PROTOCOL.md, "Libraries that differ"). Pure.
+// A node that should lead only if no other can: its data is damaged or in doubt, or its libraries do not match the
+// data (PROTOCOL.md, "Libraries that differ"). Pure.
 #include "model/state.hpp"
 #include "model/view.hpp"
 

@@ -1,4 +1,4 @@
-#include "failover/libraries.hpp"
+#include "failover/soundness.hpp"
 
 #include <algorithm>
 #include "failover/manual_checks.hpp"
