@@ -467,10 +467,7 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
         if (candidate.node == local.node)
             context.decision.reasons.insert(context.decision.reasons.end(), candidate.reasons.begin(),
                                             candidate.reasons.end());
-    // A standby that was to be replaced lacks WAL, so only a person may choose it.
-    const bool is_incomplete = view.operation && is_being_rebuilt(*view.operation) &&
-                               std::ranges::none_of(election.candidates, &Candidate::eligible);
-    context.decision.says.abstains = is_incomplete || is_source_without_marker(context, *own);
+    context.decision.says.abstains = is_source_without_marker(context, *own);
     if ((handed || !leaves_lead_to_others(context, election.winner, lost_at)) &&
         may_ask_now(context, election, lost_at)) {
         if (state.vetoed) context.say(Rule::hook_vetoed, local.node, {{"message", *state.vetoed}});

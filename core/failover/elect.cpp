@@ -6,6 +6,7 @@
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/repair.hpp"
 #include "failover/sickness.hpp"
 #include "failover/soundness.hpp"
 #include "failover/standby_repair.hpp"
@@ -59,7 +60,10 @@ bool is_passed_over(const Observation& node, const View& view, const State& stat
 Reasons hindrances(const Observation& node, const View& view, const State& state, const Policy& policy) {
     Reasons reasons;
     const auto against = [&](Rule rule, Facts facts = {}) { reasons.push_back({rule, node.node, std::move(facts)}); };
-    if (node.node == view.local && view.operation && is_being_rebuilt(*view.operation))
+    const bool yields = yields_to_sound_standby(node, view, state, policy);
+    const bool is_rebuilt = is_to_be_replaced(node.node, view);
+    // Only promises show whether such a standby has every commit.
+    if (is_rebuilt && (yields || !state.by_promises))
         against(Rule::operation_unfinished, {{"operation", view.operation->operation},
                                              {"step", view.operation->step},
                                              {"attempts", view.operation->attempts}});
@@ -72,7 +76,7 @@ Reasons hindrances(const Observation& node, const View& view, const State& state
     if (own != nullptr && own->nofailover) against(Rule::nofailover);
     if (const auto system = cluster_system(view, state.system_identifier); other_system(node, system))
         against(Rule::system_differs, system_facts(*node.system_identifier, *system));
-    if (yields_to_sound_standby(node, view, state, policy))
+    if (yields && !is_rebuilt)
         against(has_other_libraries(node.node, view) ? Rule::libraries_differ : Rule::not_serving);
     if (policy.quorum == Quorum::majority && has_unreadable_wal(node, view))
         against(Rule::replay_stalled, {{"lsn", to_string(*node.replayed)}});

@@ -4,6 +4,7 @@
 #include "failover/failover.hpp"
 #include "failover/lease_validity.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/repair.hpp"
 #include "failover/rules.hpp"
 
 namespace pgcm::failover {
@@ -74,7 +75,7 @@ Word Failover::with_timed_items(Word word, const View& view) {
     const auto promotion = failures_.find(std::string{name_of(ActionKind::promote)});
     const bool promotions_fail = promotion != failures_.end() && promotion->second.in_a_row > 1;
     // Only this agent knows of either, so the others would wait for its candidacy.
-    if (state_.no_primary_since && (promotions_fail || (view.operation && is_being_rebuilt(*view.operation))))
+    if (state_.no_primary_since && (promotions_fail || is_to_be_replaced(*view.local, view)))
         word.sick = Sickness::not_serving;
     if (word.promises && was_just_promoted(view, state_, policy_)) word.promotes = state_.asked;
     word.proxy_vote = proxy_voter_.vote();

@@ -11,6 +11,12 @@ bool is_under_repair(const View& view, const State& state);
 // The local data directory is unusable and nothing works on it, so the node acknowledges no commit to any primary.
 bool awaits_new_source(const View& view, const State& state);
 
+// Begins OperationFile::why if the rejoin failed after a complete clone had replaced the data.
+inline constexpr const char* unusable_clone_prefix = "the new clone does not work: ";
+
+// It is the local node, and an unfinished rejoin was to replace the data that it has now.
+bool is_to_be_replaced(const NodeName& node, const View& view);
+
 // The WAL of a stopped node that a repair is about to overwrite.
 struct OverwrittenWal {
     Timeline timeline;                      // the newest

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/repair.hpp"
 #include "model/agent_status.hpp"
 #include "model/alert.hpp"
 
@@ -24,7 +25,7 @@ bool reports_damage(const NodeName& node, const View& view) {
 
 // Rewinds and clones would spread the damage of one that would not start.
 bool is_sound(const NodeName& node, const View& view, const Policy& policy) {
-    return !has_other_libraries(node, view) && !reports_damage(node, view) &&
+    return !has_other_libraries(node, view) && !reports_damage(node, view) && !is_to_be_replaced(node, view) &&
            !reports_alert(AlertCode::start_would_fail, node, view) &&
            word_of(node, view, policy).value_or(Word{}).sick != Sickness::not_serving;
 }

@@ -10,7 +10,7 @@ bool has_other_libraries(const NodeName& node, const View& view);
 // Its agent has found that it does not work, or lacks a file.
 bool reports_damage(const NodeName& node, const View& view);
 bool is_sound(const NodeName& node, const View& view, const Policy& policy);
-// It acts as nofailover, because its libraries differ or it does not serve, and a sound standby can catch up with it.
+// It acts as nofailover, because it is not sound, and a sound standby can catch up with it.
 bool yields_to_sound_standby(const Observation& node, const View& view, const State& state, const Policy& policy);
 // A switchover to it would begin the harm.
 bool needs_forced_switchover(const Observation& target, const Observation& primary, const View& view);

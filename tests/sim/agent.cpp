@@ -212,6 +212,9 @@ const View& Agent::view() {
     if (const auto& server = world_.server(node_); !server.serves())
         view_.host->service_fault = {view_.at, server.fails == Unnamed::silent_until_restart, "ZZ999",
                                      "nobody has listed this"};
+    view_.operation.reset();
+    if (const auto& server = world_.server(node_); server.has_unfinished_rejoin && !server.primary)
+        view_.operation.emplace().operation = name_of(ActionKind::rejoin);
     if (std::ssize(voters_) == world_.count()) return view_;
     shown_ = view_;
     for (auto* group : {&shown_.nodes, &shown_.witnesses})

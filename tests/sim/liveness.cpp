@@ -32,6 +32,7 @@ void World::jam_server(const Fault& fault, int node) {
     s.promotions_fail = s.promotions_fail || kind == FaultKind::fail_promotions;
     s.inspections_fail = s.inspections_fail || kind == FaultKind::fail_inspections;
     s.senders_frozen = s.senders_frozen || kind == FaultKind::freeze_senders;
+    s.has_unfinished_rejoin = s.has_unfinished_rejoin || kind == FaultKind::leave_rejoin;
     if (kind == FaultKind::garble_wal && !s.primary) s.garbled = s.wal.size();
     if (kind == FaultKind::fail_unnamed) s.fails = static_cast<Unnamed>(fault.other);
     if (s.fails == Unnamed::replicates)

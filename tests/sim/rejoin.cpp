@@ -101,7 +101,7 @@ void Agent::start_copy_of(int to, const std::function<void(const Error*)>& done)
     own.history = source.history;
     own.replayed = own.wal.size();
     own.standby_signal = true;
-    own.rewinding = own.damaged = false;
+    own.rewinding = own.damaged = own.has_unfinished_rejoin = false;
     if (own.fails != Unnamed::replicates) own.fails.reset();
     own.upstream = to;
     own.names_itself = true;

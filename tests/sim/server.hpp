@@ -56,6 +56,7 @@ struct Server {
     bool damaged = false;                  // a restart does not cure that, and ends the sessions that still worked
     std::optional<Unnamed> fails;
     bool promotions_fail = false, inspections_fail = false, senders_frozen = false;
+    bool has_unfinished_rejoin = false;  // as operation.json says
     std::optional<std::size_t> garbled;  // the record at which its replay and its stream end
     bool has_other_libc = false;
     unsigned life = 0;  // counts starts and ends of the postmaster

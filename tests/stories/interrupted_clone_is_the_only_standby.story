@@ -1,4 +1,5 @@
-# The clone beside the running standby b has failed with its source. Beside c, b may promise; alone, it abstains.
+# The clone beside the running standby b has failed with its source. Beside c, b may promise; alone, it is the
+# candidate, and promises decide whether it has every commit.
 cluster quorum=majority sync=quorum count=1 strict=yes ttl=7s
   a primary 0/5000 tl=2 mark=m3:2:3 sync='ANY 1 ("b", "c")'
   b standby 0/5000 tl=2 mark=m3:2:3 follows a sync='ANY 1 ("a", "c")'
@@ -24,11 +25,11 @@ at 3s ask b: nothing
     0  c  only_standby          timeline 2, lsn 0/5000
 at 20s ask b: nothing
     no_primary
-    operation_unfinished  b  operation rejoin, step failed, attempts 1
+    only_standby  b  timeline 2, lsn 0/5000
   holds no vote
-  says promises misses_primary above=3 no_majority abstains
+  says promises misses_primary above=3 no_majority
   look again in 50ms
   candidates
-    -  a  not_accepting         reach refused, message 'Connection refused'
-    -  b  operation_unfinished  operation rejoin, step failed, attempts 1
-    -  c  not_accepting         reach refused, message 'Connection refused'
+    -  a  not_accepting  reach refused, message 'Connection refused'
+    0  b  only_standby   timeline 2, lsn 0/5000
+    -  c  not_accepting  reach refused, message 'Connection refused'

@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <cctype>
 
+#include "failover/repair.hpp"
+
 namespace pgcm::server {
 namespace {
 
 // These are read back from operation.json.
-constexpr const char* unusable_clone_prefix = "the new clone does not work: ";
+using failover::unusable_clone_prefix;
 constexpr const char* repeated_copy_prefix = "the clone failed twice with the same error: ";
 
 constexpr const char* retry_hint = "fix the cause; to clone again, run: pgcm demote --method basebackup";

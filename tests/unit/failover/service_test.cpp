@@ -473,6 +473,9 @@ TEST(ActionWithoutEffect, AndSoDoesOneWhoseRejoinIsUnfinished) {
         agent.turn();
         EXPECT_EQ(agent.status().sick == Sickness::not_serving, operation == "rejoin");
     }
+    agent.view.operation->why = "the new clone does not work: the standby does not stream";
+    agent.turn();
+    EXPECT_EQ(agent.status().sick, Sickness::none);
 }
 
 TEST(ActionWithoutEffect, AFollowThatLearnsNothingNewBacksOff) {
