@@ -42,9 +42,12 @@ Alerts check_host(const std::optional<NodeName>& node, const std::string& data_d
         alerts.push_back({AlertCode::restore_unfinished, *severity, node, {}});
     if (severity_of_kept_copy(hba_restored_marker(state_dir)) == Severity::notice)
         alerts.push_back({AlertCode::hba_restored, Severity::notice, node, {}});
-    const auto suspect = server::side_copy_path({data_dir, "", "", ""}, server::suspect_copy);
-    if (const auto severity = severity_of_kept_copy(suspect))
-        alerts.push_back({AlertCode::old_data_kept, *severity, node, {{"message", suspect}}});
+    const server::ServerFiles files{data_dir, "", "", ""};
+    if (const auto names = server::side_copy_names(files, server::suspect_copy); names && !names->empty()) {
+        const auto suspect = server::side_copy_path(files, names->front());
+        if (const auto severity = severity_of_kept_copy(suspect))
+            alerts.push_back({AlertCode::old_data_kept, *severity, node, {{"message", suspect}}});
+    }
 
     // The state is written rarely, but always for a failover.
     if (const auto why = refusal(state_dir, to_write | to_run))

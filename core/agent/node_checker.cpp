@@ -11,10 +11,9 @@
 #include "failover/service.hpp"
 #include "failover/standby_repair.hpp"
 #include "node/child_call.hpp"
-#include "os/files.hpp"
+#include "node/damage.hpp"
 #include "preflight/checkup.hpp"
 #include "preflight/findings.hpp"
-#include "server/data_directory/structure.hpp"
 #include "server/local_server.hpp"
 
 namespace pgcm::agent {
@@ -102,7 +101,7 @@ void NodeChecker::observe(const View& view, const State& state, bool is_operatio
 
     const bool is_damaged = failover::shows_damage(view) || !missing_relation_.empty();
     const bool is_settled = is_damaged || view.at >= std::max(steady_since_, failed_at_) + sound_period;
-    if (is_settled && std::exchange(is_marked_damaged_, is_damaged) != is_damaged)
+    if (is_settled && is_marked_damaged_ != is_damaged && view.at >= marker_due_at_)
         return start(store_damage(is_damaged));
 
     if (reach == Reach::refused && view.at >= log_due_at_) return start(find_exit_error());
@@ -197,11 +196,11 @@ asio::awaitable<void> NodeChecker::check_relations() {
 }
 
 asio::awaitable<void> NodeChecker::store_damage(bool is_damaged) {
-    const auto store = [&] {
-        const auto marker = server::damage_marker(config_.state_dir);
-        return (is_damaged ? write_file(marker, "") : remove_file(marker)).map([] { return std::string{}; });
-    };
-    (void)co_await node::call_in_child(config_.server.run_as, store, recheck_period);
+    const auto stored = co_await node::store_damage(config_, is_damaged);
+    if (stored)
+        is_marked_damaged_ = is_damaged;
+    else
+        marker_due_at_ = clock_.now() + recheck_period;
 }
 
 // The programs and files that the configuration names.

@@ -56,7 +56,7 @@ class NodeChecker {
     BootTime quick_due_at_{};
     std::size_t most_wal_senders_ = 0;                      // of any node
     std::string missing_relation_, relations_checked_for_;  // the latter is a QuickCheck::relation_stamp
-    BootTime relations_not_before_{}, failed_at_{};
+    BootTime relations_not_before_{}, failed_at_{}, marker_due_at_{};
     std::optional<bool> is_marked_damaged_;
 };
 

@@ -15,6 +15,7 @@
 #include "failover/sync_names.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
+#include "node/damage.hpp"
 #include "node/hooks.hpp"
 #include "node/journal_writer.hpp"
 #include "node/local_node.hpp"
@@ -301,7 +302,7 @@ class Command {
             server::FollowRequest following{to, upstream, local_node_.own_slot(), local_node_.peer_slots(false)};
             co_return co_await server::follow(site, std::move(following));
         }
-        co_await forget_failures();
+        co_await local_node_.forget_failed_rejoin();
         server::RejoinRequest rejoin{to,
                                      upstream,
                                      local_node_.own_slot(),
@@ -309,15 +310,8 @@ class Command {
                                      local_node_.peer_slots(false),
                                      "by hand",
                                      local_node_.rebuild_lock({})};
+        if (rejoin.method == server::Method::automatic) co_await node::allow_for_damage(config_, answer_.view, rejoin);
         co_return co_await server::rejoin(site, std::move(rejoin));
-    }
-
-    // A person asks: what failed before does not count any more.
-    asio::awaitable<void> forget_failures() {
-        if (request_.dry_run) co_return;
-        const auto left = co_await local_node_.data().read_operation();
-        if (left && *left && (*left)->step == failed_step) [[maybe_unused]]
-            const auto removed = co_await local_node_.data().remove_operation();
     }
 
     asio::awaitable<Result<CommandResult>> sync_standby() {

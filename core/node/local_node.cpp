@@ -9,18 +9,17 @@
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
-#include "failover/soundness.hpp"
 #include "failover/standby_repair.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_record.hpp"
 #include "model/assert.hpp"
 #include "model/operation_kind.hpp"
 #include "node/child_call.hpp"
+#include "node/damage.hpp"
 #include "os/files.hpp"
 #include "postgres/lock_keys.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/alter_system.hpp"
-#include "server/data_directory/structure.hpp"
 #include "server/data_directory/test_start.hpp"
 #include "server/lost_node.hpp"
 #include "server/synchronous_commit.hpp"
@@ -220,16 +219,6 @@ class LocalExecutor final : public ActionExecutor {
         return found;
     }
 
-    asio::awaitable<bool> is_marked_damaged() const {
-        const auto look = [this] {
-            return exists(server::damage_marker(config_.state_dir)).map([](bool found) {
-                return std::string{found ? "yes" : ""};
-            });
-        };
-        const auto marked = co_await call_in_child(config_.server.run_as, look, inspection_patience);
-        co_return !marked.value_or("").empty();
-    }
-
     asio::awaitable<Result<std::string>> rejoin(server::Site& site, NodeName to, const View& view, std::string cause) {
         const bool for_want_of_wal = cause == failover::wal_is_missing;
         if (for_want_of_wal) {
@@ -259,13 +248,8 @@ class LocalExecutor final : public ActionExecutor {
         request.notes_acknowledged = true;
         const bool is_failed_standby = local != nullptr && local->reach != Reach::accepting && view.host &&
                                        !view.host->rewinding && view.host->directory_role == DataDirectoryRole::standby;
-        const bool is_damaged = co_await is_marked_damaged();
-        // A rewind would keep the damage of this node, or remove what the source has lost.
-        const bool is_source_damaged = failover::reports_damage(to, view);
-        request.keeps_old_data = is_source_damaged || ((is_failed_standby || is_damaged) &&
-                                                       !failover::has_current_standby(view, config_.policy));
-        if ((is_damaged || is_source_damaged) && config_.server.methods != std::vector{RejoinMethod::rewind})
-            request.method = server::Method::clone;
+        request.keeps_old_data = is_failed_standby && !failover::has_current_standby(view, config_.policy);
+        co_await allow_for_damage(config_, view, request);
         if (cause == failover::standby_fails) request.why = "a standby that a restart has not cured";
         if (local != nullptr) request.wal_term = failover::term_of(*local);
         const auto* source = view.find(to);
@@ -289,16 +273,13 @@ class LocalExecutor final : public ActionExecutor {
                                       "requested by the operator",
                                       local_node_.rebuild_lock(lease.spares_vote),
                                       copied_standby(view)};
-        request.keeps_old_data = failover::reports_damage(to, view);
+        co_await allow_for_damage(config_, view, request);
         // This session shows that the work has begun, also with a method that does not connect to the primary.
         server::ServerConnection primary{co_await asio::this_coro::executor, resolver_,
                                          reach(to).set("application_name", clone_session(site.node)), to.str(),
                                          site.command_timeout};
         if (!dry_run_) (void)co_await primary.ask("SELECT 1");
-        // The operator may have removed the cause for which the agent has given up.
-        const auto last = co_await local_node_.data().read_operation();
-        if (!dry_run_ && last && *last && (*last)->step == failed_step)
-            (void)co_await local_node_.data().remove_operation();
+        co_await local_node_.forget_failed_rejoin();
 
         auto report = told(co_await server::rejoin(site, std::move(request)));
         if (dry_run_ || (!report && report.error().code == ErrorCode::interrupted)) co_return report;
@@ -434,6 +415,12 @@ std::string promotion_id() {
 asio::awaitable<Result<bool>> LocalNode::finish_swap() {
     if (dry_run_) co_return false;
     co_return co_await data_.finish_swap();
+}
+
+asio::awaitable<void> LocalNode::forget_failed_rejoin() {
+    if (dry_run_) co_return;
+    const auto last = co_await data_.read_operation();
+    if (last && *last && (*last)->step == failed_step) (void)co_await data_.remove_operation();
 }
 
 std::optional<server::RebuildLock> LocalNode::rebuild_lock(std::function<bool()> spares_vote) const {

@@ -63,6 +63,8 @@ class LocalNode {
     // Where an agent was killed between the two renames of a swap, puts the complete clone in its place. True: there
     // was one.
     asio::awaitable<Result<bool>> finish_swap();
+    // For a rejoin that the operator asks for, who may have removed the cause for which the agent has given up.
+    asio::awaitable<void> forget_failed_rejoin();
 
     const config::Config& config() const { return config_; }
     server::DataDirectory& data() { return data_; }

@@ -148,6 +148,7 @@ struct RejoinRequest {
     bool accepts_standby = false;    // `to` may be a standby that has all WAL, while the cluster has no primary
     std::optional<Timeline> standby_timeline{};  // that such a standby replays; empty: that of its last restartpoint
     bool keeps_old_data = false;  // the source may be the damaged node, so a clone sets the old directory aside
+    std::size_t kept_copies = 0;  // that earlier clones have set aside
 };
 // Makes the local server a standby of the primary, whatever it was before. Changes nothing before it is known that the
 // other server is a primary of the same system, and that one of the methods is possible. operation.json tells how far

@@ -85,6 +85,16 @@ class RemovedDatabase(WithOldRows):
         self.assert_replaced()
         self.assert_heals()
 
+    def test_demote_clones_it_too(self):
+        self.empty_database(self.primary)
+        until("its agent knows", (self.primary.state / "server/damaged").exists)
+        self.cluster.lose_host(self.primary)
+        self.assert_replaced()
+        output = self.cluster.pgcm(self.primary, "demote", "--yes", "--json", seconds=120).expect(0)
+        self.cluster.start_agents(self.primary)
+        self.assertNotIn("pg_rewind", output.out)
+        self.assert_heals()
+
     def test_a_standby_is_cloned(self):
         self.empty_database(self.standbys[0])
         self.assert_heals()
@@ -234,12 +244,39 @@ class GarbledWal(WithApplication):
 class OnlyCopy(DefaultCluster):
     size = 2
 
-    def test_a_clone_keeps_the_old_directory(self):
+    def damage_standby(self):
         standby = self.standbys[0]
         (standby.data / "global/pg_filenode.map").unlink()
-        until("the alert", lambda: "old_data_kept" in str(self.cluster.status()["alerts"]), 150)
+        return standby
+
+    def wait_for_text(self, text):
+        until(f"an alert with {text}", lambda: text in str(self.cluster.status()["alerts"]) or time.sleep(2), 150)
+
+    def test_1_a_clone_keeps_the_old_directory(self):
+        standby = self.damage_standby()
+        self.wait_for_text("old_data_kept")
         self.cluster.healthy()
         self.assertTrue((standby.dir / "data.pgcm-suspect/base").is_dir())
+
+    def test_2_beside_earlier_ones_but_no_more_than_three(self):
+        others = [self.standbys[0].dir / f"data.pgcm-suspect-{number}" for number in (2, 3)]
+        for other in others:
+            other.mkdir()
+        standby = self.damage_standby()
+        self.wait_for_text("would have to be kept")
+        others[1].rmdir()
+        until("the next attempt", (others[1] / "base").is_dir, 120)
+        self.cluster.healthy()
+        self.assertTrue((standby.dir / "data.pgcm-suspect/base").is_dir())
+
+    def test_3_a_clone_in_place_needs_the_operator(self):
+        standby = self.standbys[0]
+        standby.toml.write_text(standby.toml.read_text() + "\n[rejoin]\nin_place = true\n")
+        standby.agent.send_signal(signal.SIGHUP)
+        self.damage_standby()
+        self.wait_for_text("no other standby shows")
+        self.cluster.pgcm(self.primary, "rebuild", standby.name, "--yes", seconds=120).expect(0)
+        self.cluster.healthy()
 
 
 class OriginalHba(WithApplication):

@@ -26,11 +26,14 @@ std::string ready_path(const ServerFiles& place) {
     return copy_path(real_place(place.data_dir), "ready");
 }
 
-std::string unused_old_path(const std::string& data_dir, const std::string& stamp) {
-    const auto stamped = copy_path(data_dir, "old-" + stamp);
-    auto path = stamped;
-    for (int i = 2; exists(path).value_or(false); ++i) path = fmt::format("{}-{}", stamped, i);
+std::string unused_path(const std::string& wanted) {
+    auto path = wanted;
+    for (int i = 2; exists(path).value_or(false); ++i) path = fmt::format("{}-{}", wanted, i);
     return path;
+}
+
+std::string unused_old_path(const std::string& data_dir, const std::string& stamp) {
+    return unused_path(copy_path(data_dir, "old-" + stamp));
 }
 
 // Oldest first: the stamp sorts.
@@ -214,8 +217,8 @@ Result<int> discard_old(const ServerFiles& place, bool keep_first) {
 Result<void> keep_old(const ServerFiles& place) {
     const auto found = old_directories(real_place(place.data_dir));
     if (!found) return fail(found.error());
-    const auto kept = side_copy_path(place, suspect_copy);
-    return found->empty() || exists(kept).value_or(false) ? Result<void>{} : rename_durably(found->front(), kept);
+    if (found->empty()) return {};
+    return rename_durably(found->front(), unused_path(side_copy_path(place, suspect_copy)));
 }
 
 std::string side_copy_path(const ServerFiles& place, const std::string& name) {

@@ -51,8 +51,7 @@ Result<bool> finish_swap(const ServerFiles& place);
 // Removes the old directories. With `keep_first`, the oldest stays: it holds the data from before the first attempt.
 // Gives back how many were removed.
 Result<int> discard_old(const ServerFiles& place, bool keep_first);
-// Makes the first of them the side copy `suspect_copy`, unless there is one: a fault that recurs must not fill the
-// disk.
+// Makes the first of them the side copy `suspect_copy`, with a number if that name is taken.
 inline constexpr const char* suspect_copy = "suspect";
 Result<void> keep_old(const ServerFiles& place);
 

@@ -35,8 +35,4 @@ Result<void> recreate_scratch_directories(const std::string& data_dir) {
     return {};
 }
 
-std::string damage_marker(const std::string& state_dir) {
-    return state_dir + "/server/damaged";
-}
-
 }  // namespace pgcm::server

@@ -9,7 +9,4 @@ std::string structural_damage(const std::string& data_dir);
 // Those directories whose contents no start needs.
 Result<void> recreate_scratch_directories(const std::string& data_dir);
 
-// Exists while the data is known to be damaged. A rewind copies only changed blocks, and would hide that.
-std::string damage_marker(const std::string& state_dir);
-
 }  // namespace pgcm::server

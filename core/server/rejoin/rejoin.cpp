@@ -127,6 +127,11 @@ asio::awaitable<std::string> Rejoin::against_clone(RejoinMethod method) {
         co_return "there is no pg_basebackup in " + settings().bin_dir;
     if (settings().in_place && request_.keeps_old_data)
         co_return "no other standby shows that the primary is sound, and rejoin.in_place would delete this copy";
+    // A fault that recurs must not fill the disk.
+    constexpr std::size_t most_kept_copies = 3;
+    if (request_.keeps_old_data && request_.kept_copies >= most_kept_copies)
+        co_return fmt::format("this copy would have to be kept, like {} before it: delete one of those (old_data_kept)",
+                              request_.kept_copies);
     // Emptied, such a directory would still not be empty.
     const bool own_removal = own_command && !settings().commands.remove_dirs.empty();
     if (settings().in_place && !own_removal && !survey_.mount_point.empty())
@@ -249,6 +254,7 @@ Done Rejoin::retry_clone() {
     if (done || done.error().code == ErrorCode::interrupted) co_return done;
     if (same_server_error(done.error().what, last_failure_)) co_return done;
     if (auto surveyed = co_await survey_again(); !surveyed) co_return surveyed;
+    request_.keeps_old_data = false;  // this copy has nothing that its source lacks
     co_return co_await by_any_method();
 }
 
