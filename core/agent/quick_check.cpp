@@ -8,6 +8,7 @@
 #include "os/files.hpp"
 #include "postgres/password.hpp"
 #include "server/data_directory/own_address.hpp"
+#include "server/data_directory/structure.hpp"
 #include "server/data_directory/used_places.hpp"
 
 namespace pgcm::agent {
@@ -88,12 +89,14 @@ boost::asio::awaitable<QuickCheck> run_quick_check(const config::Config& config,
     found.problem = co_await try_inspection(data, role);
     const auto use_files = [&]() -> Result<std::string> {
         if (!address.empty()) (void)server::remember_own_address(config.state_dir + "/server", address);
-        return node::pack({stamp_of_configuration(config), stamp_of_databases(config.server.data_dir)});
+        return node::pack({stamp_of_configuration(config), stamp_of_databases(config.server.data_dir),
+                           server::transaction_status_damage(config.server.data_dir)});
     };
     const auto of_files = co_await node::call_in_child(config.server.run_as, use_files, quick_check_timeout);
-    if (const auto stamps = node::unpack(of_files.value_or("")); stamps.size() == 2) {
+    if (const auto stamps = node::unpack(of_files.value_or("")); stamps.size() == 3) {
         found.fingerprint += stamps[0];
         found.relation_stamp = stamps[1];
+        if (found.problem.empty()) found.problem = stamps[2];
     }
     co_return found;
 }

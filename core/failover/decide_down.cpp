@@ -262,7 +262,10 @@ void start_under_lease(DecisionContext& context) {
     const auto back_at = stopped_at + probes;
     if (is_unfit(view, state) && has_lease(context) && view.at < back_at)
         return context.wait(Rule::hand_over_after_crash, back_at);
-    if (releases_votes) {
+    // What fails is the end of recovery. As a standby it can still vote, and give its WAL and promise to a successor.
+    const bool has_crashed_in_promotion =
+        has_start_failed(state) && state.not_before.contains(std::string(name_of(ActionKind::promote)));
+    if (releases_votes || has_crashed_in_promotion) {
         wish(context, LeaseWishKind::none);
         return wait_as_standby(context);
     }

@@ -86,6 +86,11 @@ Detail wait_for_promotion(Site& site, ServerConnection& local) {
                                   conflicts.terminated());
         }
         if (!still) last = to_error(still.error(), "the server answered").what;
+        if (!still && still.error().reach == Reach::refused) {
+            const auto error = co_await site.server.data().server_error();
+            co_return fail(ErrorCode::timeout, "the server has exited: " + (error.empty() ? last : error),
+                           "check the server log");
+        }
         if (still) co_await conflicts.poll();
         if (still) co_await progress.update();
         co_await pause_for(brief_pause);

@@ -17,6 +17,7 @@ from processes import run, signal_all
 from scenario import Scenario, main
 from volume_cluster import VolumeCluster
 from waiting import Session, until
+from witness_server import WitnessVote
 
 
 class WithApplication(DefaultCluster):
@@ -115,6 +116,34 @@ class RemovedTable(DefaultCluster):
         cluster.pgcm(sound, "rebuild", damaged.name, "--yes", seconds=120).expect(0)
         cluster.healthy()
         self.assertEqual([node.value("TABLE ledger") for node in cluster], [1, 1, 1])
+
+
+class TruncatedTransactionStatus(WithApplication):
+    """A standby runs with it, and exits at its promotion."""
+
+    def truncate(self, node):
+        os.truncate(node.data / "pg_multixact/offsets/0000", 0)
+
+    def test_1_the_agent_finds_it(self):
+        standby = self.standbys[0]
+        self.truncate(standby)
+        self.assertIn("0000 is truncated", self.wait_alert("start_would_fail", standby)[0]["text"])
+        self.cluster.pgcm(self.primary, "rebuild", standby.name, "--yes", seconds=120).expect(0)
+
+    def test_2_writes_resume_after_a_switchover_that_came_first(self):
+        standby = self.standbys[0]
+        self.truncate(standby)
+        self.assertNotEqual(self.cluster.pgcm(self.primary, "switchover", "--yes", "--to", standby.name,
+                                              "--timeout", "10s", seconds=120).code, 0)
+        now = time.monotonic()
+        until("a commit", lambda: self.clients.commits_since(now), 45)
+        print(f"writes stopped for {self.clients.outage(self.began):.1f} s")
+        self.assertIn("the server has exited", standby.log())
+        self.assertEqual(self.clients.lost(self.cluster.primary()), [])
+
+
+class TruncatedTransactionStatusOfTwo(TruncatedTransactionStatus):
+    size, parts = 2, [WitnessVote()]
 
 
 class LostDirectories(WithApplication):

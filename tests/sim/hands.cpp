@@ -72,6 +72,13 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
     const bool writes = action.kind != ActionKind::promote && action.kind != ActionKind::give_way;
     if (action.kind == ActionKind::promote && world_.server(node_).promotions_fail)
         return step(5ms, [done] { done(&failed); });
+    const bool starts_primary = action.kind == ActionKind::start && !world_.server(node_).standby_signal;
+    if ((action.kind == ActionKind::promote || starts_primary) && world_.server(node_).promotions_crash)
+        return step(50ms, [this, done] {
+            world_.kill_server(node_);
+            world_.server(node_).standby_signal = false;
+            done(&failed);
+        });
     if (host.disk_stuck || (host.disk_full && writes)) {
         return step(world_.dice.between(200ms, 3s), [done] { done(&failed); });
     }

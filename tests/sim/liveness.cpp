@@ -30,6 +30,7 @@ void World::jam_server(const Fault& fault, int node) {
     s.logins_fail = s.logins_fail || s.damaged || kind == FaultKind::remove_shared_memory;
     s.has_other_libc = s.has_other_libc || kind == FaultKind::change_libc;
     s.promotions_fail = s.promotions_fail || kind == FaultKind::fail_promotions;
+    s.promotions_crash = s.promotions_crash || kind == FaultKind::crash_promotions;
     s.inspections_fail = s.inspections_fail || kind == FaultKind::fail_inspections;
     s.senders_frozen = s.senders_frozen || kind == FaultKind::freeze_senders;
     s.has_unfinished_rejoin = s.has_unfinished_rejoin || kind == FaultKind::leave_rejoin;

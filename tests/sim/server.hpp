@@ -55,7 +55,7 @@ struct Server {
     bool logins_fail = false;              // its shared memory was removed
     bool damaged = false;                  // a restart does not cure that, and ends the sessions that still worked
     std::optional<Unnamed> fails;
-    bool promotions_fail = false, inspections_fail = false, senders_frozen = false;
+    bool promotions_fail = false, promotions_crash = false, inspections_fail = false, senders_frozen = false;
     bool has_unfinished_rejoin = false;  // as operation.json says
     std::optional<std::size_t> garbled;  // the record at which its replay and its stream end
     bool has_other_libc = false;

@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <filesystem>
+
 #include "os/files.hpp"
 #include "server/data_directory/control_data.hpp"
 
@@ -24,6 +27,32 @@ std::string structural_damage(const std::string& data_dir) {
                              "pg_multixact/offsets", "pg_twophase", "pg_tblspc", "pg_replslot", "pg_logical/mappings",
                              "pg_logical/snapshots", "pg_notify", "pg_subtrans"})
         if (auto damage = check(name, to_read | to_write | to_run); !damage.empty()) return damage;
+    return "";
+}
+
+std::string transaction_status_damage(const std::string& data_dir) {
+    constexpr std::size_t most_segments = 16;
+    constexpr std::uintmax_t smallest_page = 1024;
+    for (const std::string_view name : {"pg_xact", "pg_multixact/offsets", "pg_multixact/members"}) {
+        const auto directory = fmt::format("{}/{}", data_dir, name);
+        auto segments = names_in(directory);
+        if (!segments) continue;
+        std::erase_if(*segments, [](const std::string& file) {
+            return file.find_first_not_of("0123456789ABCDEF") != std::string::npos;
+        });
+        if (segments->empty() && name == "pg_xact") return directory + " is empty";
+
+        std::ranges::sort(*segments, std::greater{});
+        segments->resize(std::min(segments->size(), most_segments));
+        for (const auto& segment : *segments) {
+            const auto path = fmt::format("{}/{}", directory, segment);
+            std::error_code removed;
+            const auto size = std::filesystem::file_size(path, removed);
+            if (removed) continue;
+            if (size == 0 || size % smallest_page != 0) return path + " is truncated";
+            if (refusal(path, to_read | to_write) == std::errc::permission_denied) return path + ": Permission denied";
+        }
+    }
     return "";
 }
 
