@@ -82,11 +82,17 @@ def destroyed(locate, damage, is_restored, site, node):
     if is_restored:
         copy(path, saved)
     damage(path, site.dice)
-    damaged = [file.read_bytes() for file in files_below(path)] if is_restored else None
+    damaged = {file: file.read_bytes() for file in files_below(path)} if is_restored else {}
     yield
-    if is_restored and damaged == [file.read_bytes() for file in files_below(path)]:
+    if not is_restored:
+        return
+    # What was written since is newer than the copy.
+    if not files_below(path):
         copy(saved, path)
-        site.reload(node)
+    for file, content in damaged.items():
+        if file.exists() and file.read_bytes() == content:
+            copy(saved / file.relative_to(path), file)
+    site.reload(node)
 
 
 def set_back(locate, site, node):
