@@ -110,6 +110,12 @@ TEST_F(FailingPrimary, IsFencedAfterSickAfterOfSilence) {
     EXPECT_EQ(with([&] { policy.on_crash = OnCrash::restart; }), "");
 }
 
+TEST_F(FailingPrimary, IsNotClonedForARequestFromBeforeItsPromotion) {
+    b().rebuild = RebuildRequest{called("b"), "dba", view.taken_at};
+    view.host->process = Process::stopped;  // an inspection from that time
+    EXPECT_EQ(actions(), "");
+}
+
 TEST_F(FailingPrimary, StaysWhileItsClientsCommit) {
     c().last_commit = 100;
     after(0s);
