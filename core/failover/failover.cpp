@@ -324,7 +324,10 @@ bool Failover::is_fence_due(const View& view) const {
     if (!fenced_at_) return true;
     if (!view.host || view.host->looked_at < *fenced_at_) return false;
 
-    const bool may_run = view.host->process == Process::running || view.local_node()->reach != Reach::refused;
+    // A server that rejects logins is not probed again at once, so its last answer may outlast it.
+    const auto reach = view.local_node()->reach;
+    const bool is_answer_outdated = reach == Reach::rejecting && view.host->process == Process::stopped;
+    const bool may_run = view.host->process == Process::running || (reach != Reach::refused && !is_answer_outdated);
     return may_run || view.at >= *fenced_at_ + back_off(policy_, std::max(fences_in_a_row_ - 1, 0));
 }
 

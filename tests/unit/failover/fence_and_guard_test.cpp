@@ -1,4 +1,5 @@
 // How the agent fences, and what it asks of the guard (PROTOCOL.md, "The primary's duty").
+#include "failover/decide.hpp"
 #include "stepped_agent.hpp"
 
 namespace pgcm::failover::fence_and_guard_test {
@@ -39,6 +40,20 @@ TEST(GuardDeadline, is_not_postponed_by_a_late_fence_for_a_higher_term) {
     EXPECT_EQ(agent.guard(), before);
 }
 
+TEST(RepeatedFence, backs_off_if_only_an_old_answer_shows_a_shutdown) {
+    Primary agent;
+    agent.be_down();
+    agent.local().reach = Reach::rejecting;
+    agent.local().sqlstate = waits_for_clients;
+    agent.turn();
+    agent.now += 1min;
+    for (const bool fences : {true, false}) {
+        agent.turn();
+        ASSERT_EQ(agent.begins(ActionKind::fence), fences);
+        agent.learn(ActionEnded{the_fence});
+    }
+}
+
 TEST(RepeatedFence, backs_off_unless_a_server_may_run) {
     Primary agent;
     const auto fences_after = [&](nanoseconds time) {
@@ -59,8 +74,10 @@ TEST(RepeatedFence, backs_off_unless_a_server_may_run) {
     agent.view.host->process = Process::running;
     EXPECT_TRUE(fences_after(0s));
     agent.view.host->process = Process::unknown;
-    agent.local().reach = Reach::stalled;
-    EXPECT_TRUE(fences_after(0s));
+    for (const auto reach : {Reach::stalled, Reach::rejecting}) {
+        agent.local().reach = reach;
+        EXPECT_TRUE(fences_after(0s));
+    }
 
     // Once it has been seen to stop, the delays begin anew.
     agent.be_down();
