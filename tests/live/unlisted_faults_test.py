@@ -240,7 +240,9 @@ class NoHarm(WithApplication):
     def test_idle_cluster_commits_nothing(self):
         self.clients.__exit__()
         time.sleep(4)
-        self.primary.sql("ANALYZE")  # or autovacuum would
+        for database, in self.primary.sql("SELECT datname FROM pg_database WHERE datallowconn"):
+            with Session({**self.primary.superuser, "dbname": database}) as session:
+                session.run("ANALYZE", 30)  # or autovacuum would
         before = self.primary.value("SELECT txid_current_snapshot()")
         time.sleep(20)
         self.assertEqual(self.primary.value("SELECT txid_current_snapshot()"), before)
