@@ -467,7 +467,10 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
         if (candidate.node == local.node)
             context.decision.reasons.insert(context.decision.reasons.end(), candidate.reasons.begin(),
                                             candidate.reasons.end());
-    context.decision.says.abstains = is_source_without_marker(context, *own);
+    // A standby that is left half restored lacks WAL, so only a person may choose it.
+    const bool is_incomplete =
+        is_to_be_replaced(local.node, view) && std::ranges::none_of(election.candidates, &Candidate::eligible);
+    context.decision.says.abstains = is_incomplete || is_source_without_marker(context, *own);
     if ((handed || !leaves_lead_to_others(context, election.winner, lost_at)) &&
         may_ask_now(context, election, lost_at)) {
         if (state.vetoed) context.say(Rule::hook_vetoed, local.node, {{"message", *state.vetoed}});

@@ -9,6 +9,7 @@
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/repair.hpp"
 #include "failover/standby_repair.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_record.hpp"
@@ -420,7 +421,17 @@ asio::awaitable<Result<bool>> LocalNode::finish_swap() {
 asio::awaitable<void> LocalNode::forget_failed_rejoin() {
     if (dry_run_) co_return;
     const auto last = co_await data_.read_operation();
-    if (last && *last && (*last)->step == failed_step) (void)co_await data_.remove_operation();
+    if (!last || !*last || (*last)->step != failed_step) co_return;
+    if (!failover::is_from_backup(**last)) {
+        (void)co_await data_.remove_operation();
+        co_return;
+    }
+
+    // The file keeps such data from being elected.
+    auto kept = **last;
+    kept.attempts = 0;
+    kept.why.clear();
+    (void)co_await data_.write_operation(std::move(kept));
 }
 
 std::optional<server::RebuildLock> LocalNode::rebuild_lock(std::function<bool()> spares_vote) const {

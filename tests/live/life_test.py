@@ -142,6 +142,7 @@ class Life(Hosts):
         self.sh(p1, "(sudo -u postgres pgcm rebuild p2 --yes >/dev/null 2>&1 &)")
         begun = f"/var/lib/postgresql/{version}/main.pgcm-new/backup.manifest"
         self.sh(p2, f"while ! test -e {begun}; do sleep 0.01; done; sudo systemctl stop pgcm-watch; test -e {begun}")
+        self.assertRegex(self.sh(p2, "cat /var/lib/pgcm/operation.json").out, r'"method": ?"pgbackrest"')
         self.sh(p2, "sudo systemctl start pgcm-watch")
         until("pgBackRest goes on", lambda: "pgBackRest resumes its restore" in p2.log())
         until("the agent has finished its rejoin", lambda: p2.operation() is None)

@@ -4,6 +4,7 @@
 
 #include <boost/asio/this_coro.hpp>
 
+#include "failover/repair.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/retry.hpp"
@@ -261,6 +262,7 @@ Done Rejoin::retry_clone() {
 Done Rejoin::by(RejoinMethod method) {
     if (method == RejoinMethod::rewind) return by_rewind();
     clones_by_ = method;
+    if (!is_of_postgres(method)) runner_.set_method(name_of(method));
     return settings().in_place ? by_clone_in_place() : by_clone_beside();
 }
 
@@ -409,6 +411,7 @@ asio::awaitable<Result<OperationReport>> rejoin(Site& site, RejoinRequest reques
     OperationFile file;
     file.to = request.to.str();
     file.method = name_of(request.method);
+    if (before && failover::is_from_backup(*before)) file.method = before->method;  // that data may still be here
     file.why = request.why;
     file.started = std::chrono::floor<milliseconds>(site.server.data().clock().wall());
     if (before && before->operation == "rejoin" && before->to == file.to) {

@@ -1,6 +1,7 @@
 #include "failover/standby_repair.hpp"
 
 #include "failover/manual_checks.hpp"
+#include "failover/repair.hpp"
 #include "failover/soundness.hpp"
 #include "strict_cluster.hpp"
 #include "watched_cluster.hpp"
@@ -49,6 +50,22 @@ struct FailingStandby : Variants {
         return Variants::with(change, [&] { return actions(); });
     }
 };
+
+using FailedClone = StrictCluster;
+
+TEST_F(FailedClone, IsElectedUnlessItCameFromABackup) {
+    lose(c(), Reach::refused);
+    auto& file = view.operation.emplace();
+    file.operation = "rejoin";
+    file.step = failed_step;
+    for (const auto* why : {"", unusable_clone_prefix})
+        for (const std::string method : {"basebackup", "pgbackrest", "barman"}) {
+            file.why = why;
+            file.method = method;
+            EXPECT_EQ(elect(view, state, policy).winner.has_value(), method == "basebackup") << why << method;
+            EXPECT_EQ(decide().says.abstains, method != "basebackup") << why << method;
+        }
+}
 
 TEST_F(FailingStandby, FollowsAndIsThenRestarted) {
     EXPECT_EQ(after(2s - 1ms), "");
