@@ -11,8 +11,9 @@ from waiting_commit import WaitingCommit
 class Durability(DefaultCluster):
     def assert_guarantee(self, names, text):
         until(f"the names {names!r}", lambda: self.primary.value("SHOW synchronous_standby_names") == names)
+        # The time includes 20 round trips as measured by one probe, which a busy machine may delay.
+        until(f"the guarantee {text!r}", lambda: text in self.cluster.status()["guarantee"]["text"])
         guarantee = self.cluster.status()["guarantee"]
-        self.assertIn(text, guarantee["text"])
         repeated = self.cluster.pgcm(self.primary, "init", "--yes", "--json", "--durability", self.durability,
                                      *self.primary.options).expect(0)
         line, = (line for line in repeated.err.splitlines() if "pgcm.guarantee/1" in line)
