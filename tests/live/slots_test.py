@@ -6,7 +6,15 @@ from writer import Writer
 
 
 class Slots(Scenario):
-    options = {"sync": False, "sets": {"max_slot_wal_keep_size": "16MB", "wal_keep_size": "0", "wal_level": "logical"}}
+    options = {"sync": False, "sets": {"wal_keep_size": "0", "wal_level": "logical"}}
+
+    def make_cluster(self):
+        """The limit comes last: each base backup switches segments, and would remove the WAL of the other."""
+        cluster = super().make_cluster()
+        for node in cluster:
+            node.sql("ALTER SYSTEM SET max_slot_wal_keep_size = '16MB'")
+            node.sql("SELECT pg_reload_conf()")
+        return cluster
 
     def slots(self, node):
         return {name: status for name, status in node.sql("SELECT slot_name, wal_status FROM pg_replication_slots")}
