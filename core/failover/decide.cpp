@@ -7,6 +7,7 @@
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
+#include "failover/service.hpp"
 #include "failover/sync_names.hpp"
 #include "model/request_expiry.hpp"
 
@@ -84,7 +85,10 @@ bool answers_rebuild(DecisionContext& context) {
     const auto& asked = serving.front()->rebuild;
     if (!asked || asked->node != local.node || !stands(*asked, view)) return false;
     const bool stopped = view.host && view.host->process == Process::stopped;
-    const bool fits = asked->restarts ? local.reach == Reach::accepting : accepts_as(Role::standby, local) || stopped;
+    // A damaged server may run and fail every login. One that only starts is waited for.
+    const bool is_damaged = shows_damage(view) && !state.serving_since;
+    const bool fits =
+        asked->restarts ? local.reach == Reach::accepting : accepts_as(Role::standby, local) || stopped || is_damaged;
     if (!fits) return false;
     context.say(asked->restarts ? Rule::restart_asked : Rule::rebuild_asked, local.node, {{"by", asked->by}});
     // Only one at a time is asked for, so that nobody has to wait for a turn.

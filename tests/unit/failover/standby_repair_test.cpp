@@ -67,6 +67,14 @@ TEST_F(FailedClone, IsElectedUnlessItCameFromABackup) {
         }
 }
 
+TEST_F(FailingStandby, IsRebuiltOnRequestAlthoughItAdmitsNobody) {
+    a().rebuild = RebuildRequest{called("b"), "dba", view.taken_at};
+    lose(b(), Reach::rejecting);
+    b().sqlstate = "3D000";
+    EXPECT_EQ(actions(), "rejoin");
+    EXPECT_EQ(with([&] { state.serving_since = view.at, policy.quorum = Quorum::any; }), "");
+}
+
 TEST_F(FailingStandby, FollowsAndIsThenRestarted) {
     EXPECT_EQ(after(2s - 1ms), "");
     EXPECT_EQ(with([&] { state.follows_in_vain = 1, policy.quorum = Quorum::any; }), "");
