@@ -57,9 +57,11 @@ bool answers_switchover(DecisionContext& context) {
     const bool is_late = target != nullptr && target->reach == Reach::silent && target->last_contact &&
                          view.at < *target->last_contact + 2 * (policy.scan_period + policy.probe_timeout);
     // The command has seen the copies of all logical slots; the last look here may be older. And this agent is about to
-    // verify a new sync record.
-    const bool will_pass = std::ranges::all_of(against, [](const Reason& reason) {
-        return reason.rule == Rule::slots_behind || reason.rule == Rule::sync_record_missing;
+    // verify a new sync record. An agent that the command has seen may be reconnecting with a new membership.
+    const bool is_recent = view.taken_at < asked->at + 2 * (policy.scan_period + policy.probe_timeout);
+    const bool will_pass = std::ranges::all_of(against, [is_recent](const Reason& reason) {
+        return reason.rule == Rule::slots_behind || reason.rule == Rule::sync_record_missing ||
+               (reason.rule == Rule::agent_missing && is_recent);
     });
     if (!against.empty() && (is_late || will_pass || may_be_outdated_by(view, *asked))) {
         context.look_again(view.at + soon);

@@ -55,6 +55,15 @@ TEST(RequestedSwitchover, is_declined_after_the_target_missed_two_probes) {
     EXPECT_TRUE(cluster.scan(1ns).does(ActionKind::decline_switchover));
 }
 
+TEST(RequestedSwitchover, waits_a_moment_for_an_agent_that_reconnects) {
+    Requested cluster;
+    cluster.view.taken_at = cluster.b().switchover->at + 4s - 1ms;
+    cluster.b().sessions->clear();
+    EXPECT_TRUE(cluster.scan().decision.actions.empty());
+    cluster.view.taken_at += 1ms;
+    EXPECT_TRUE(cluster.scan().does(ActionKind::decline_switchover));
+}
+
 TEST(RequestedSwitchover, needs_a_target_that_is_a_standby_and_a_member) {
     Requested unknown;
     unknown.c().role = Role::unknown;
