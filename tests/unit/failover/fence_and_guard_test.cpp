@@ -41,15 +41,17 @@ TEST(GuardDeadline, is_not_postponed_by_a_late_fence_for_a_higher_term) {
 }
 
 TEST(RepeatedFence, backs_off_if_only_an_old_answer_shows_a_shutdown) {
-    Primary agent;
+    SteppedAgent agent;
+    agent.be_standby_of_b();
     agent.be_down();
     agent.local().reach = Reach::rejecting;
     agent.local().sqlstate = waits_for_clients;
     agent.turn();
     agent.now += 1min;
     for (const bool fences : {true, false}) {
-        agent.turn();
-        ASSERT_EQ(agent.begins(ActionKind::fence), fences);
+        agent.now += 10ms;
+        EXPECT_EQ(agent.turn().actions, std::vector{the_fence});
+        EXPECT_EQ(agent.begins(ActionKind::fence), fences);
         agent.learn(ActionEnded{the_fence});
     }
 }

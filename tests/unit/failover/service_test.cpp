@@ -234,6 +234,16 @@ TEST_F(FailingPrimary, OneThatCannotStartHandsOverAfterTenSeconds) {
     }
 }
 
+TEST_F(FailingPrimary, OneThatExitedInItsPromotionGetsOneStartAsThePrimary) {
+    policy.on_crash = OnCrash::restart;
+    view.host->process = Process::stopped;
+    state.not_before["promote"] = view.at;
+    go_down(Reach::refused);
+    EXPECT_EQ(after(5s), "start");
+    state.not_before["start"] = view.at;
+    EXPECT_EQ(actions(), "start_as_standby");
+}
+
 TEST_F(FailingPrimary, EachRemedyIsRecorded) {
     const auto recorded = [&](ActionKind kind, const Reason& reason) {
         auto next = state;
@@ -482,6 +492,14 @@ TEST(ActionWithoutEffect, AndSoDoesOneWhoseRejoinIsUnfinished) {
     agent.view.operation->why = "the new clone does not work: the standby does not stream";
     agent.turn();
     EXPECT_EQ(agent.status().sick, Sickness::none);
+}
+
+TEST(ActionWithoutEffect, ARejoinThatFindsOtherWalBacksOffAtOnce) {
+    SteppedAgent agent{Quorum::any};
+    agent.b().role = Role::primary;
+    agent.be_down();
+    agent.fail(agent.begin(ActionKind::rejoin), ErrorCode::parted);
+    EXPECT_EQ(agent.failover.failures().size(), 1U);
 }
 
 TEST(ActionWithoutEffect, AFollowThatLearnsNothingNewBacksOff) {
