@@ -316,6 +316,7 @@ class Layouts(BackedUp):
 
     def test_2_too_little_space(self):
         self.need_backups()
+        self.primary.sql("SELECT pg_sleep(1)")  # the end of a backup is known only to the second
         target = self.write("no room")
         place = self.primary.data.with_name("data.pgcm-restored")
         place.mkdir()
