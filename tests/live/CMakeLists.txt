@@ -48,6 +48,8 @@ pgcm_live_test(latest_release GROUP backup ${mixed_releases} LatestRelease)
 
 pgcm_live_files(unlisted unlisted_faults NEEDS root)
 
+pgcm_live_files(guarantee during_operations full_server placement third_voter)
+
 pgcm_live_files(rejoin own_files rejoin_power NEEDS root)
 pgcm_live_test(removal GROUP rejoin NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
 

@@ -292,6 +292,9 @@ void World::check_in_vain(int node, const Decision& decision) const {
 // A leader that sees a promise above its own gives way in the very turn.
 void World::judged(int node, const View& seen, const Decision& decision) {
     keep_in_mind(node, seen);
+    if (decision.promises) contested_terms_.insert(decision.promises->term);
+    if (std::ssize(contested_terms_) > 2L * nodes()) violated("candidates keep outbidding each other");
+
     const auto& agent = *agents[static_cast<std::size_t>(node)];
     const auto* local = seen.find(node_name(node));
     if (local == nullptr || !accepts_as(Role::primary, *local) || !server(node).writable()) return;

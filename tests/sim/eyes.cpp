@@ -54,7 +54,7 @@ void Agent::probe(std::size_t target) {
         to,
         [this, to, seen, remark](Server& server) {
             const auto self = static_cast<std::size_t>(node_);
-            if (!server.looks[self] && world_.host(to).crowded) return Came::rejected;
+            if (!server.looks[self] && !world_.admits(to, node_)) return Came::rejected;
             server.looks[self] = true;
             server.remarks[self] = remark;
             server.looked_at[self] = world_.schedule.now();

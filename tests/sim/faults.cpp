@@ -75,6 +75,7 @@ void World::strike(const Fault& fault) {
     const int node = fault.node == the_primary ? primary_now() : fault.node % count();
     note("fault: " + std::string(name_of(fault.kind)) + " " + name_of_host(node) + " " + name_of_host(fault.other));
     if (host(node).abandoned) return;
+    contested_terms_.clear();
     if (fault.kind == FaultKind::abandon) return abandon(node, static_cast<Abandoned>(fault.other));
     if (fault.kind > FaultKind::abandon) return jam_server(fault, node);
     const bool ordered = strike_order(fault, node) || strike_members(fault, node) || strike_command(fault, node);

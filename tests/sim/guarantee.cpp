@@ -12,6 +12,10 @@ static bool can_run_status(World& world, int node) {
     return world.host(node).on && world.host(node).paused == 0;
 }
 
+static int host_of(const Setting& setting, int voter) {
+    return voter == setting.nodes && !setting.hosts_witness.empty() ? setting.hosts_witness[0] - 'a' : voter;
+}
+
 // What `pgcm status` would say on some host that runs.
 static failover::LossOutlook ask_status(World& world, int lost) {
     int node = world.dice.below(world.nodes());
@@ -32,7 +36,8 @@ void World::check_guarantee() {
 
     const int lost = setting.loses == the_primary ? primary_now() : *setting.loses;
     const auto outlook = ask_status(*this, lost);
-    const bool is_faultless = scenario.faults.empty() && setting.nofailover.empty() && setting.maintenance.empty();
+    const bool is_faultless = scenario.faults.empty() && setting.nofailover.empty() && setting.maintenance.empty() &&
+                              setting.hosts_witness.empty();
     if (!outlook.primary) {
         note("no guarantee: " + std::string{name_of(outlook.reasons.front().rule)});
         if (is_faultless) violated("a healthy cluster has no guarantee");
@@ -40,9 +45,12 @@ void World::check_guarantee() {
     }
 
     note("as the guarantee allows, " + name_of_host(lost) + " dies");
-    host(lost).abandoned = Abandoned::dead;
-    host(lost).lost = true;
-    crash_host(lost, 0ms);
+    for (int voter = 0; voter < count(); ++voter) {
+        if (host_of(setting, voter) != host_of(setting, lost)) continue;
+        host(voter).abandoned = Abandoned::dead;
+        host(voter).lost = true;
+        crash_host(voter, 0ms);
+    }
 
     // Commits that were in flight do not count.
     const Time lasting = setting.ttl + 1s;

@@ -23,6 +23,13 @@ void World::abandon(int node, Abandoned how) {
 void World::jam_server(const Fault& fault, int node) {
     const auto kind = fault.kind;
     auto& s = server(node);
+    if (kind == FaultKind::reject_logins && !s.etcd) s.rejected_agent = fault.other;
+    if (kind == FaultKind::snapshot_record) s.snapshot_of_record = s.sync_record;
+    if (kind == FaultKind::restore_record) s.sync_record = s.snapshot_of_record;
+    if (kind == FaultKind::refuse_records) {
+        s.writes_records = false;
+        s.reads_records = fault.other % 2 == 0;
+    }
     if (s.witness || s.state != ServerState::up || host(node).paused > 0) return;
 
     s.stream_stalls = s.stream_stalls || kind == FaultKind::stall_stream;

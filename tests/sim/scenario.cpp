@@ -536,6 +536,20 @@ Scenario draw_mixed(std::uint64_t seed) {
 }
 
 // Up to two defects that stay, and that have had the time to show. The repair after a failover may be in progress.
+// What no probe shows: a voter that admits no new session or stores no record, a shared host, an operation under way.
+void draw_hidden_risks(Scenario& scenario, Time settled) {
+    Dice dice{scenario.seed ^ 0x41DD};
+    auto& s = scenario.setting;
+    const int voter = dice.below(s.nodes + s.witnesses), node = dice.below(s.nodes);
+    if (dice.chance(0.2) && voter != node) scenario.faults.push_back({settled, FaultKind::reject_logins, voter, node});
+    if (dice.chance(0.1)) scenario.faults.push_back({settled, FaultKind::crowd, voter, 0, 1h});
+    if (dice.chance(0.3) && s.adaptive) scenario.faults.push_back({settled, FaultKind::refuse_records, s.nodes, node});
+    if (dice.chance(0.2) && s.witnesses > 0) s.hosts_witness = static_cast<char>('a' + node);
+    if (dice.chance(0.2))
+        scenario.faults.push_back(
+            {scenario.heals_at - dice.between(0s, 1s), FaultKind::switchover, the_primary, node, 10s});
+}
+
 Scenario draw_guaranteed(std::uint64_t seed, bool adaptive = false) {
     using K = FaultKind;
     Dice dice{seed ^ 0x6A4A};
@@ -560,6 +574,7 @@ Scenario draw_guaranteed(std::uint64_t seed, bool adaptive = false) {
         const Time first_report = 200ms + s.probe_timeout + 2 * s.scan_period;  // of the agent after the boot
         scenario.heals_at += outage.lasts + first_report + dice.between(0s, s.repair_takes + 2 * s.ttl);
     }
+    draw_hidden_risks(scenario, settled);
     std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
     return scenario;
 }
@@ -593,6 +608,10 @@ Scenario draw_adaptive_changes(std::uint64_t seed) {
             break;
         default: break;
     }
+
+    // The third node replaces a standby that is away.
+    if (s.nodes == 3 && dice.chance(0.6))
+        scenario.faults.push_back({dice.between(1500ms, 2600ms), FaultKind::crash_host, 1, 0, dice.between(1s, 8s)});
 
     Time at = 2500ms;
     for (int count = 1 + dice.below(4); count > 0; --count) {

@@ -65,6 +65,10 @@ enum class FaultKind {
     freeze_senders,        // the server sends no WAL until it is restarted
     crash_promotions,      // the server exits whenever it ends its recovery
     leave_rejoin,          // a clone beside the running standby was interrupted, and its record stays
+    reject_logins,         // the server admits no new session of the agent of `other`
+    refuse_records,        // a witness cannot write the sync record, nor read it if `other` is odd
+    snapshot_record,       // somebody takes a snapshot of a witness
+    restore_record,        // and sets it back to that
     operation,             // no fault: the Order by which operations/ stores its record
 };
 // How a host stays for ever. Between hosts, a firewall may let connections through in one direction only.
@@ -110,12 +114,13 @@ struct Setting {
         return own == shorter_ttl.end() ? ttl : own->second;
     }
     // Nodes, as letters, of clusters that were not made by pgcm.
-    std::string two_syncs;     // their file has sync.count = 2
-    std::string strict_files;  // their file has sync.strict, unlike the others'
-    std::string misnamed;      // made by pg_basebackup -R: the walreceiver is called "walreceiver"
-    std::string unreadable;    // pgcm's role is no member of pg_monitor there
-    std::string older;         // PostgreSQL 12 runs there, which cannot promise: the lease decides
-    std::string outside;       // no members at first: standbys without an agent, and witnesses
+    std::string two_syncs;      // their file has sync.count = 2
+    std::string strict_files;   // their file has sync.strict, unlike the others'
+    std::string misnamed;       // made by pg_basebackup -R: the walreceiver is called "walreceiver"
+    std::string unreadable;     // pgcm's role is no member of pg_monitor there
+    std::string older;          // PostgreSQL 12 runs there, which cannot promise: the lease decides
+    std::string outside;        // no members at first: standbys without an agent, and witnesses
+    std::string hosts_witness;  // the first witness shares the host of this node
     // Standbys, as letters, that are never promoted.
     std::string nofailover;
     std::string maintenance;  // after `pgcm pause NODE`: commits wait for them only as a last resort

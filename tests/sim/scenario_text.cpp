@@ -93,6 +93,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.wal_kept = std::stoi(value);
     else if (key == "suspect")
         s.suspect_after = duration();
+    else if (key == "hosts_witness")
+        s.hosts_witness = value;
     else if (key == "most_promotions")
         s.most_promotions = std::stoi(value);
     else if (key == "promotion_by")
@@ -148,6 +150,7 @@ std::string write(const Scenario& scenario) {
         out << " liveness=1 round_trip=" << s.round_trip.count() << " repair=" << s.repair_takes.count()
             << " wal_kept=" << s.wal_kept << " suspect=" << s.suspect_after.count();
     if (s.loses) out << " loses=" << letter_of(*s.loses);
+    if (!s.hosts_witness.empty()) out << " hosts_witness=" << s.hosts_witness;
     if (s.most_promotions) out << " most_promotions=" << *s.most_promotions;
     if (s.promotion_by) out << " promotion_by=" << s.promotion_by->count();
     if (s.commit_by) out << " commit_by=" << s.commit_by->count();

@@ -93,8 +93,11 @@ struct Server {
     std::vector<Word> words;
     std::optional<EtcdStore> etcd;  // a witness of that kind has no sessions
     std::string sync_record;        // on the disk of a witness of either kind
-    bool was_given = false;         // its key was last taken from a release in the taker's favour; for the checks alone
-    std::optional<Word> told;       // the last of them; for the checks alone
+    std::string snapshot_of_record;
+    bool reads_records = true, writes_records = true;
+    std::optional<int> rejected_agent;  // which gets no new session
+    bool was_given = false;    // its key was last taken from a release in the taker's favour; for the checks alone
+    std::optional<Word> told;  // the last of them; for the checks alone
 
     // What is true of the votes, whoever believes in what; for the checks alone.
     std::vector<Time> backed_at;      // of each node: when a question of its agent last found or left the lock its own

@@ -12,9 +12,10 @@ void Agent::exchange_record(const failover::RecordRequest& request) {
     const auto exchange = [this, request, shown](Server& server) {
         const auto& host = world_.host(server.number);
         const bool writes = !request.replacement.empty() && server.sync_record == request.expected;
-        if (writes && (host.disk_full || host.disk_stuck)) return Came::rejected;
+        if (!server.reads_records) return Came::rejected;
+        if (writes && (host.disk_full || host.disk_stuck || !server.writes_records)) return Came::rejected;
 
-        if (writes) {
+        if (writes && request.replacement != request.expected) {
             server.sync_record = request.replacement;
             world_.was_in_sync = world_.was_in_sync || request.replacement.find(",in_sync,") != std::string::npos;
             world_.note(name_of_host(server.number) + " records " + request.replacement);
@@ -32,7 +33,7 @@ void Agent::verify_sync(const Action& action, std::function<void(const Error*)> 
     static const Error failed{ErrorCode::timeout, "no commit waits", {}};
     step(100ms + world_.host(node_).disk_takes, [this, action, done] {
         auto& server = world_.server(node_);
-        if (!server.writable()) return done(&failed);
+        if (!server.writable() || !world_.admits(node_, node_)) return done(&failed);
 
         server.sync_names = action.value;
         world_.heed_names(node_);
@@ -78,7 +79,9 @@ bool World::waits_for_lost_node() const {
     const auto& trusted = agents[static_cast<std::size_t>(left)]->disk.state.sync_record;
     const bool is_usable =
         trusted && sync_record() && sync_record()->continues(*trusted) && sync_record()->state != SyncState::unverified;
-    const bool was_forgotten = std::ranges::count(scenario.faults, FaultKind::forget, &Fault::kind) > 0;
+    const bool was_forgotten = std::ranges::any_of(scenario.faults, [](const Fault& fault) {
+        return fault.kind == FaultKind::forget || fault.kind == FaultKind::restore_record;
+    });
     // Or the first fault came before the cluster had any.
     return !is_usable && (was_forgotten || !was_in_sync);
 }

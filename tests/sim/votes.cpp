@@ -16,7 +16,7 @@ void Agent::ask_voter(const failover::VoterRequest& request) {
     call(
         static_cast<int>(v),
         [this, reply, question = Question{session, node_, request.ask, world_.schedule.now()}](Server& server) {
-            if (question.session == 0 && world_.host(server.number).crowded) return Came::rejected;
+            if (question.session == 0 && !world_.admits(server.number, node_)) return Came::rejected;
             return at_voter(world_, server, question, *reply) ? Came::answer : Came::refused;
         },
         [this, request, v, session, sent, reply](Came came) {

@@ -258,6 +258,7 @@ void World::promote_server(int node) {
             promoted.history.push_back({promoted.timeline, lsn_of(promoted.wal.size())});
             ++promoted.timeline.value;
             ++promotions_;
+            contested_terms_.clear();
             if (setting.most_promotions && promotions_ > *setting.most_promotions) violated("too many promotions");
             end_streams(node);
             note(name_of_host(node) + " is primary on timeline " + std::to_string(promoted.timeline.value));

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -148,6 +149,7 @@ class World {
     bool linked(int from, int to) const;
     // Whether a firewall lets connections through that `from` opens.
     bool may_connect(int from, int to) const;
+    bool admits(int voter, int agent) const { return !host(voter).crowded && server(voter).rejected_agent != agent; }
     // A program on one host gets answers from the other one now.
     bool reaches(int from, int to) const;
     // Carries `what` from one host to another, if the links let it. A paused host takes it up when it wakes.
@@ -318,6 +320,7 @@ class World {
     };
     std::vector<Acknowledged> acknowledged_;
     int promotions_ = 0;
+    std::set<Term> contested_terms_;  // that candidates have asked for since the last fault or promotion
     Time acknowledged_at_{0};
     Time committing_since_{0};  // without a noticeable pause, until acknowledged_at_
     Record next_row_ = 1;

@@ -1,0 +1,102 @@
+#!/usr/bin/python3
+"""A host or an agent is lost just before an operation, or while it runs."""
+import concurrent.futures
+import signal
+
+from local_cluster import LocalCluster
+from scenario import Scenario, main
+from two_nodes import WithEtcd, WithWitness
+from waiting import until
+from writer import Writer
+
+
+class Rebuild(WithWitness):
+    def test_primary_is_lost_during_the_copy(self):
+        self.pgcm("config", "set", "rejoin.max_rate=100kB").expect(0)
+        self.wait_until_promised()
+        command = self.primary.launch(self.primary.pgcm(None, "rebuild", self.standby.name, "--yes"))
+        self.addCleanup(command.wait)
+        self.addCleanup(command.kill)
+        until("it copies", lambda: self.primary.sql("SELECT FROM pg_stat_replication WHERE state = 'backup'"))
+        self.writer.wait_rows(20, self.primary)
+        self.pgcm("elect", "--without", self.primary.name).expect(0)
+
+        self.primary.freeze_host()
+        self.writer.wait_rows(20, self.standby)
+        command.kill()
+        self.cluster.lose_host(self.primary)
+        self.cluster.start_agents(self.primary)
+        self.assertIs(self.assert_recovers(), self.standby)
+        self.assertNotRegex(self.standby.value("SELECT rolconfig::text FROM pg_roles WHERE rolname = 'pgcm'"),
+                            r"pgcm\.rebuild=[^,}]")
+
+
+class Replacement:
+    def test_1_change_that_loses_its_standby_is_undone(self):
+        with concurrent.futures.ThreadPoolExecutor() as background:
+            change = background.submit(self.pgcm, "config", "set", "cluster.durability=strict", on=self.primary)
+            until("commits must wait", lambda: "never_degrades" in (self.primary.state / "members.json").read_text())
+            self.standby.freeze_host()
+            self.assertIn("was undone", " ".join(change.result().err.split()))
+        self.writer.wait_rows(20, self.primary)
+        self.standby.thaw_host()
+        self.assert_recovers()
+        self.wait_until_promised()
+
+    def test_2_node_joins_while_the_standby_is_lost(self):
+        cluster = self.cluster
+        self.standby.freeze_host()  # so that the primary still lists it as streaming
+        self.writer.wait_rows(20, self.primary)
+        new = cluster.add_node()
+        joined = cluster.join(new, cluster.init(self.primary)).expect(0)
+        self.assertIn(f"pgcm remove {self.standby.name}", " ".join((joined.out + joined.err).split()))
+        self.assertNotIn("may fail", joined.out + joined.err)
+        cluster.start_agents(new)
+        self.writer.wait_rows(20, self.primary)
+
+        cluster.lose_host(self.standby)
+        cluster.forget(self.standby)
+        self.pgcm("remove", self.standby.name, "--yes").expect(0)
+        self.wait_until_promised()
+        self.writer.stop()
+        print("writes stopped for at most",
+              max(later[2] - row[2] for row, later in zip(self.writer.rows, self.writer.rows[1:])))
+        cluster.lose_host(self.primary)
+        self.assertIs(cluster.wait_primary(self.primary), new)
+        self.assertEqual(self.writer.lost(new), [])
+        with Writer(cluster) as writer:
+            writer.wait_rows(20, new)
+
+
+class ReplacementWithWitness(Replacement, WithWitness):
+    pass
+
+
+class ReplacementWithEtcd(Replacement, WithEtcd):
+    pass
+
+
+class Switchover(Scenario):
+    def make_cluster(self):
+        return LocalCluster().set_up()
+
+    def test_primary_is_not_stopped_for_a_suspended_agent(self):
+        cluster, primary = self.cluster, self.cluster.healthy()
+        target, third = (node for node in cluster if node is not primary)
+        postmaster = primary.postmaster()
+        with Writer(cluster) as writer:
+            for suspended in (third, target):
+                self.wait_for_promises()
+                suspended.agent.send_signal(signal.SIGSTOP)
+                try:
+                    refusal = cluster.pgcm(primary, "switchover", "--to", target.name, "--yes", seconds=120)
+                    writer.wait_rows(20)
+                finally:
+                    suspended.agent.send_signal(signal.SIGCONT)
+                self.assertIn(f"agent of {suspended.name} does not respond", " ".join(refusal.err.split()))
+                self.assertNotEqual(refusal.code, 0)
+                self.assertEqual(cluster.healthy().postmaster(), postmaster)
+
+
+if __name__ == "__main__":
+    main()
