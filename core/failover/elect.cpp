@@ -63,7 +63,7 @@ Reasons hindrances(const Observation& node, const View& view, const State& state
     const bool yields = yields_to_sound_standby(node, view, state, policy);
     const bool is_rebuilt = is_to_be_replaced(node.node, view);
     // Only promises show whether such a standby has every commit, and they rely on what it has acknowledged.
-    if (is_rebuilt && (yields || !state.by_promises || is_from_backup(*view.operation)))
+    if (is_rebuilt && (yields || !state.by_promises || !view.operation->has_all_commits))
         against(Rule::operation_unfinished, {{"operation", view.operation->operation},
                                              {"step", view.operation->step},
                                              {"attempts", view.operation->attempts}});

@@ -21,13 +21,9 @@ bool awaits_new_source(const View& view, const State& state) {
     return !state.operation && has_unusable_directory(view, state) && view.host->process == Process::stopped;
 }
 
-bool is_from_backup(const OperationFile& rejoin) {
-    return rejoin.method == "pgbackrest" || rejoin.method == "barman";
-}
-
 bool is_to_be_replaced(const NodeName& node, const View& view) {
     return node == view.local && view.operation && is_being_rebuilt(*view.operation) &&
-           (is_from_backup(*view.operation) || !view.operation->why.starts_with(unusable_clone_prefix));
+           (!view.operation->has_all_commits || !view.operation->why.starts_with(unusable_clone_prefix));
 }
 
 // The source was elected with every commit of the earlier terms, so all of those lie before its promotion.

@@ -14,9 +14,6 @@ bool awaits_new_source(const View& view, const State& state);
 // Begins OperationFile::why if the rejoin failed after a complete clone had replaced the data.
 inline constexpr const char* unusable_clone_prefix = "the new clone does not work: ";
 
-// The rejoin has used a backup, so the node may lack commits that it has acknowledged until it streams again.
-bool is_from_backup(const OperationFile& rejoin);
-
 // It is the local node, and an unfinished rejoin was to replace the data that it has now, or took it from a backup.
 bool is_to_be_replaced(const NodeName& node, const View& view);
 

@@ -50,6 +50,8 @@ struct OperationFile {
     // Of this step. Not from this file but from progress.json beside it, for whoever looks from outside; an agent's own
     // view has none.
     std::optional<Copied> copied{};
+    // Of a rejoin: no backup has replaced the data that the node has acknowledged. Earlier releases do not tell.
+    bool has_all_commits = false;
     bool operator==(const OperationFile&) const = default;
 };
 

@@ -205,7 +205,17 @@ class LocalExecutor final : public ActionExecutor {
         server::PromoteRequest request{local_node_.peer_slots(true),  lease.may_promote,           promotion_id(),
                                        lease.term ? lease.term() : 0, handover_to_this_node(view), only_mark};
         request.connection = local_node_.warm_connection().take();
-        co_return told(co_await server::promote(site, std::move(request)));
+        auto report = told(co_await server::promote(site, std::move(request)));
+
+        // It would apply again if this node stepped down.
+        const auto& rebuild = view.local_node()->rebuild;
+        if (report && !dry_run_ && rebuild && rebuild->node == site.node && !rebuild->restarts) {
+            std::string answer = postgres::declined_text({ErrorCode::failed,
+                                                          site.node.str() + " became the primary before it was rebuilt",
+                                                          "see `pgcm status`"});
+            (void)co_await keep(site, postgres::rebuild_setting, std::move(answer), "");
+        }
+        co_return report;
     }
 
     // To spare the primary: a standby that streams from it, copies first.
@@ -422,12 +432,12 @@ asio::awaitable<void> LocalNode::forget_failed_rejoin() {
     if (dry_run_) co_return;
     const auto last = co_await data_.read_operation();
     if (!last || !*last || (*last)->step != failed_step) co_return;
-    if (!failover::is_from_backup(**last)) {
+    if ((*last)->has_all_commits) {
         (void)co_await data_.remove_operation();
         co_return;
     }
 
-    // The file keeps such data from being elected.
+    // The file keeps the data of a backup from being elected.
     auto kept = **last;
     kept.attempts = 0;
     kept.why.clear();

@@ -133,6 +133,7 @@ void fields(JsonFields& f, OperationFile& file) {
     f.required("attempts", file.attempts);
     f.text("why", file.why);
     f.optional("copied", file.copied);
+    f.rare("has_all_commits", file.has_all_commits);
 }
 
 void fields(JsonFields& f, Alert& alert) {

@@ -46,7 +46,7 @@ class OperationRunner {
     // Writes operation.json already before the first step, which `step` will be: something else can be done meanwhile.
     Done begin(std::string step);
     // For operation.json, from the next step on.
-    void set_method(std::string_view method) { file_.value().method = method; }
+    void note_commits_may_lack() { file_.value().has_all_commits = false; }
     // One step after the other, until one fails.
     Done run(Steps steps);
     // Something that will not be done, and why; or was found done already.

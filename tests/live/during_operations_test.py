@@ -27,8 +27,8 @@ class Rebuild(WithWitness):
         self.cluster.lose_host(self.primary)
         self.cluster.start_agents(self.primary)
         self.assertIs(self.assert_recovers(), self.standby)
-        self.assertNotRegex(self.standby.value("SELECT rolconfig::text FROM pg_roles WHERE rolname = 'pgcm'"),
-                            r"pgcm\.rebuild=[^,}]")
+        self.assertIn("became the primary before it was rebuilt",
+                      self.standby.value("SELECT rolconfig::text FROM pg_roles WHERE rolname = 'pgcm'"))
 
 
 class Replacement:

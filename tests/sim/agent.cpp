@@ -213,8 +213,10 @@ const View& Agent::view() {
         view_.host->service_fault = {view_.at, server.fails == Unnamed::silent_until_restart, "ZZ999",
                                      "nobody has listed this"};
     view_.operation.reset();
-    if (const auto& server = world_.server(node_); server.has_unfinished_rejoin && !server.primary)
+    if (const auto& server = world_.server(node_); server.has_unfinished_rejoin && !server.primary) {
         view_.operation.emplace().operation = name_of(ActionKind::rejoin);
+        view_.operation->has_all_commits = true;
+    }
     if (std::ssize(voters_) == world_.count()) return view_;
     shown_ = view_;
     for (auto* group : {&shown_.nodes, &shown_.witnesses})

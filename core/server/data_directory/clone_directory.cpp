@@ -26,6 +26,10 @@ std::string ready_path(const ServerFiles& place) {
     return copy_path(real_place(place.data_dir), "ready");
 }
 
+std::string keep_old_marker(const ServerFiles& place) {
+    return place.state_dir + "/keep-old";
+}
+
 std::string unused_path(const std::string& wanted) {
     auto path = wanted;
     for (int i = 2; exists(path).value_or(false); ++i) path = fmt::format("{}-{}", wanted, i);
@@ -171,7 +175,7 @@ Result<void> accept_clone(const ServerFiles& place) {
     return rename_durably(clone_path(place), ready_path(place));
 }
 
-Result<void> swap_in(const ServerFiles& place, const std::string& stamp) {
+Result<void> swap_in(const ServerFiles& place, const std::string& stamp, bool keeps_old) {
     const auto data_dir = real_place(place.data_dir);
     const auto ready = exists(ready_path(place));
     if (!ready) return fail(ready.error());
@@ -182,6 +186,8 @@ Result<void> swap_in(const ServerFiles& place, const std::string& stamp) {
     if (!standing) return fail(standing.error());
     if (*standing) {
         if (auto adopted = adopt_own_files(place, ready_path(place)); !adopted) return adopted;
+        if (keeps_old)
+            if (auto noted = write_file(keep_old_marker(place), ""); !noted) return noted;
         const auto old_path = unused_old_path(data_dir, stamp);
         if (is_mount_point(data_dir)) return swap_mounted(data_dir, old_path);
         if (auto moved = rename_durably(data_dir, old_path); !moved) return moved;
@@ -205,6 +211,9 @@ Result<bool> finish_swap(const ServerFiles& place) {
 }
 
 Result<int> discard_old(const ServerFiles& place, bool keep_first) {
+    if (exists(keep_old_marker(place)).value_or(true))
+        if (const auto kept = keep_old(place); !kept) return fail(kept.error());
+
     const auto data_dir = real_place(place.data_dir);
     auto found = old_directories(data_dir);
     if (!found) return fail(found.error());
@@ -217,8 +226,9 @@ Result<int> discard_old(const ServerFiles& place, bool keep_first) {
 Result<void> keep_old(const ServerFiles& place) {
     const auto found = old_directories(real_place(place.data_dir));
     if (!found) return fail(found.error());
-    if (found->empty()) return {};
-    return rename_durably(found->front(), unused_path(side_copy_path(place, suspect_copy)));
+    auto done = found->empty() ? Result<void>{}
+                               : rename_durably(found->front(), unused_path(side_copy_path(place, suspect_copy)));
+    return done.and_then([&] { return remove_file(keep_old_marker(place)); });
 }
 
 std::string side_copy_path(const ServerFiles& place, const std::string& name) {

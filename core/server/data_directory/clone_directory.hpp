@@ -43,7 +43,8 @@ Result<void> accept_clone(const ServerFiles& place);
 
 // The data directory becomes -old, -ready becomes the data directory. `stamp` is the time in UTC, YYYYMMDDTHHMMSSZ.
 // The clone gets the node's own files (own_files.hpp). Refused while a process of the server lives.
-Result<void> swap_in(const ServerFiles& place, const std::string& stamp);
+// `keeps_old` is noted on disk first, so that discard_old() keeps that copy after an interruption too.
+Result<void> swap_in(const ServerFiles& place, const std::string& stamp, bool keeps_old = false);
 
 // Finishes a swap that was interrupted between its two renames; true when there was one.
 Result<bool> finish_swap(const ServerFiles& place);

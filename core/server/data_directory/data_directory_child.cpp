@@ -295,8 +295,8 @@ asio::awaitable<Result<void>> DataDirectory::make_place(std::string directory) {
 asio::awaitable<Result<void>> DataDirectory::move_wal(std::string directory, std::string to) {
     return call(long_change(), server::move_wal, std::move(directory), std::move(to));
 }
-asio::awaitable<Result<void>> DataDirectory::swap_in() {
-    return call(long_change(), server::swap_in, files(), file_stamp(clock_.wall()));
+asio::awaitable<Result<void>> DataDirectory::swap_in(bool keeps_old) {
+    return call(long_change(), server::swap_in, files(), file_stamp(clock_.wall()), keeps_old);
 }
 asio::awaitable<Result<bool>> DataDirectory::finish_swap() {
     return call(change(), server::finish_swap, files());

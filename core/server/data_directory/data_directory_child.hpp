@@ -74,7 +74,7 @@ class DataDirectory {
     asio::awaitable<Result<void>> discard_clone();
     asio::awaitable<Result<bool>> is_restored_in_part();
     asio::awaitable<Result<void>> accept_clone();
-    asio::awaitable<Result<void>> swap_in();
+    asio::awaitable<Result<void>> swap_in(bool keeps_old);
     asio::awaitable<Result<bool>> finish_swap();
     asio::awaitable<Result<int>> discard_old(bool keep_first);
     asio::awaitable<Result<void>> keep_old();

@@ -186,6 +186,12 @@ Done Rejoin::stop_if_in_the_way() {
     co_return co_await reserve_wal();
 }
 
+// A backup tool, or a command of the site, may bring older data than the node has acknowledged.
+void Rejoin::note_replacement() {
+    if (clones_by_ != RejoinMethod::basebackup || !settings().commands.basebackup.empty())
+        runner_.note_commits_may_lack();
+}
+
 Done Rejoin::by_clone_beside() {
     const auto path = co_await data().clone_path();
     if (!path) co_return fail(path.error());
@@ -212,8 +218,10 @@ Done Rejoin::by_clone_beside() {
         done = co_await runner_.step("accept", "mark the clone as complete", [this] { return data().accept_clone(); });
     if (done) done = co_await stop_local();
     if (done) done = co_await preserve_wal();
+    if (done) note_replacement();
     Steps replace{
-        {"swap", "replace the data directory with the clone", [this] { return data().swap_in(); }},
+        {"swap", "replace the data directory with the clone",
+         [this] { return data().swap_in(request_.keeps_old_data); }},
         {"unmark", "mark the data directory as usable", [this] { return data().clear_rewinding(); }},
     };
     if (request_.keeps_old_data)
@@ -268,6 +276,7 @@ Done Rejoin::by_clone_in_place() {
     if (!commands_only)
         before.emplace_back("mark", "mark the data directory as being replaced",
                             [this] { return mark_unusable("clone in place from " + request_.to.str()); });
+    if (done) note_replacement();
     if (done) done = co_await runner_.run(std::move(before));
     if (done && !cloned_) done = co_await empty_place();
     if (done && !cloned_) done = co_await clone_into(settings().data_dir, true);

@@ -262,7 +262,6 @@ Done Rejoin::retry_clone() {
 Done Rejoin::by(RejoinMethod method) {
     if (method == RejoinMethod::rewind) return by_rewind();
     clones_by_ = method;
-    if (!is_of_postgres(method)) runner_.set_method(name_of(method));
     return settings().in_place ? by_clone_in_place() : by_clone_beside();
 }
 
@@ -397,7 +396,8 @@ asio::awaitable<Result<OperationReport>> Rejoin::run(std::optional<OperationFile
 
     // A requested clone failed beside a standby that is intact. The file would exclude that standby from elections.
     const bool intact = streams_during_copy_ && !stopped_ && request_.method != Method::automatic;
-    const bool has_changed_nothing = intact || (source_unreadable_ && !previous && !stopped_);
+    const bool has_changed_nothing =
+        (intact && (!previous || previous->has_all_commits)) || (source_unreadable_ && !previous && !stopped_);
     if (!report && has_changed_nothing && report.error().code != ErrorCode::interrupted)
         (void)co_await data().remove_operation();
     co_return report;
@@ -411,7 +411,7 @@ asio::awaitable<Result<OperationReport>> rejoin(Site& site, RejoinRequest reques
     OperationFile file;
     file.to = request.to.str();
     file.method = name_of(request.method);
-    if (before && failover::is_from_backup(*before)) file.method = before->method;  // that data may still be here
+    file.has_all_commits = previous && (!before || before->operation != "rejoin" || before->has_all_commits);
     file.why = request.why;
     file.started = std::chrono::floor<milliseconds>(site.server.data().clock().wall());
     if (before && before->operation == "rejoin" && before->to == file.to) {

@@ -81,6 +81,7 @@ class Rejoin {
     Detail run_copying_command(const Command& command, const std::string& directory);
 
     // clone.cpp
+    void note_replacement();
     Done by_clone_beside();
     Done stop_if_in_the_way();
     Done reserve_wal();

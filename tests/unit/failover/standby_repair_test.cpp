@@ -59,11 +59,11 @@ TEST_F(FailedClone, IsElectedUnlessItCameFromABackup) {
     file.operation = "rejoin";
     file.step = failed_step;
     for (const auto* why : {"", unusable_clone_prefix})
-        for (const std::string method : {"basebackup", "pgbackrest", "barman"}) {
+        for (const bool is_whole : {true, false}) {
             file.why = why;
-            file.method = method;
-            EXPECT_EQ(elect(view, state, policy).winner.has_value(), method == "basebackup") << why << method;
-            EXPECT_EQ(decide().says.abstains, method != "basebackup") << why << method;
+            file.has_all_commits = is_whole;
+            EXPECT_EQ(elect(view, state, policy).winner.has_value(), is_whole) << why;
+            EXPECT_EQ(decide().says.abstains, !is_whole) << why;
         }
 }
 
