@@ -21,6 +21,7 @@
 #include "os/service_manager.hpp"
 #include "postgres/protocol.hpp"
 #include "postgres/role_settings.hpp"
+#include "server/server_connection.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -298,7 +299,7 @@ asio::awaitable<void> Agent::read_members(NodeName from) {
     postgres::Session session(io_.get_executor(), observer_.resolver());
     const auto timeout = config_.policy.probe_timeout;
     auto conninfo = config_.reach(*config_.find(from));
-    if (const auto opened = co_await session.connect(std::move(conninfo), timeout); !opened) co_return;
+    if (const auto opened = co_await server::log_in(session, std::move(conninfo), timeout); !opened) co_return;
     const auto told = co_await session.query(postgres::read_setting(postgres::members_setting), timeout);
     if (!told || told->empty() || stopping_) co_return;
     const auto members = config::read_setting(told->back().single().value_or(""));

@@ -10,6 +10,8 @@
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
 #include "postgres/session.hpp"
+#include "server/alter_system.hpp"
+#include "server/server_connection.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -61,10 +63,7 @@ Result<std::string> restore_block(const std::string& state_dir, const std::strin
     });
     if (!written) return fail(written.error());
 
-    constexpr int reload_signal = 1;  // SIGHUP, also on Windows
-    const ServedDirectory directory{real_place(data_dir)};
-    if (const auto postmaster = postmaster_among(server_processes(directory)))
-        signal_server_process(*postmaster, directory, reload_signal);
+    server::reload_server(ServedDirectory{real_place(data_dir)});
     return write_file(hba_restored_marker(state_dir), "").map([&] { return block.file; });
 }
 
@@ -117,7 +116,7 @@ boost::asio::awaitable<void> HbaRestorer::restore(bool is_certain) {
         as_member.local_conninfo = {};
         postgres::Session session{executor_, resolver_};
         auto conninfo = config_.reach(as_member);
-        const auto opened = co_await session.connect(std::move(conninfo), config_.policy.probe_timeout);
+        const auto opened = co_await server::log_in(session, std::move(conninfo), config_.policy.probe_timeout);
         if (opened || !is_hba_rejection(opened.error().sqlstate, opened.error().message)) co_return;
     }
 

@@ -13,7 +13,6 @@ namespace {
 
 using postgres::Session;
 
-constexpr std::string_view too_many_connections = "53300";
 constexpr int has_idle_timeout = 140000;
 
 // pg_locks shows keys as oids.
@@ -230,7 +229,7 @@ asio::awaitable<postgres::Answer<void>> Voter::open(milliseconds timeout) {
     promised_ = 0;
     auto opened = co_await connect(timeout);
     is_unreachable_ = !opened && opened.error().reach == Reach::silent;
-    if (!opened && opened.error().sqlstate == too_many_connections) {
+    if (!opened && opened.error().sqlstate == postgres::too_many_connections) {
         auto aside = conninfo_;
         aside.set("replication", "database");  // takes none of max_connections (FACTS.md 10)
         opened = co_await session_.connect(std::move(aside), timeout);

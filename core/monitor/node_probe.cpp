@@ -16,10 +16,10 @@
 namespace pgcm::monitor {
 namespace {
 
-constexpr std::string_view too_many_connections = "53300";
 // Sizes of many databases on a slow disk take their time; nothing waits for them.
 constexpr milliseconds inventory_timeout = 30s;
 constexpr milliseconds inventory_retry = 5s;
+constexpr milliseconds full_server_retry = 5s;
 // A reload of the configuration tells itself. What the role was granted since does not.
 constexpr milliseconds settings_last = 60s;
 constexpr milliseconds inventory_patience = 5s;  // of somebody who waits for it
@@ -114,9 +114,10 @@ asio::awaitable<postgres::Answer<void>> NodeProbe::open(BootTime give_up_at) {
     streamed_.reset();
     listens_ = false;
     const auto began = clock_.now();
+    opened_at_ = began;
     auto opened = co_await session_.connect(target_.conninfo, left(give_up_at), postgres::Delay::waits);
     round_trip_ = (clock_.now() - began) / round_trips_per_login;
-    crowded_ = !target_.witness && !opened && opened.error().sqlstate == too_many_connections;
+    crowded_ = !target_.witness && !opened && opened.error().sqlstate == postgres::too_many_connections;
     if (!crowded_) co_return opened;
     auto conninfo = postgres::Conninfo{target_.conninfo}.set("replication", "database");
     const auto aside = co_await session_.connect(std::move(conninfo), left(give_up_at));
@@ -188,7 +189,9 @@ asio::awaitable<void> NodeProbe::look(Observation& seen, BootTime give_up_at) {
         if (done) {
             seen.reach = Reach::accepting;
             if (!crowded_) co_return;
-            seen.sqlstate = too_many_connections;
+            // There may be room again, and a standby may need this WAL sender.
+            if (seen.sqlstate.empty() && clock_.now() >= opened_at_ + full_server_retry) session_.close();
+            seen.sqlstate = postgres::too_many_connections;
             seen.message = "all connection slots are taken; seen through a replication session";
             co_return;
         }

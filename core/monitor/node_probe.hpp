@@ -146,6 +146,7 @@ class NodeProbe {
     BootTime spared_until_;  // no probe begins before
     BootTime notified_at_;   // when a notification last led to a look
     bool crowded_ = false;   // let in only as a replication session (FACTS.md 10)
+    BootTime opened_at_;     // the session
     LastLooks late_, lossy_;
     bool reply_was_lost_ = false;     // during the present probe
     BootTime due_ = BootTime::max();  // when the next look was to begin

@@ -396,7 +396,13 @@ class LocalExecutor final : public ActionExecutor {
             if (const auto alone = co_await server::verify_commits_alone(site); !alone) co_return fail(alone.error());
 
         postgres::Session session(co_await asio::this_coro::executor, resolver_);
-        const auto opened = co_await session.connect(site.local, site.command_timeout);
+        const auto opened = co_await server::log_in(session, site.local, site.command_timeout);
+        const bool is_full = !opened && opened.error().sqlstate == postgres::too_many_connections;
+        if (is_full && action.kind == ActionKind::set_sync_names) {
+            const auto written = co_await server::set_without_login(site, setting, action.value);
+            if (!written) co_return fail(written.error());
+            co_return setting + " is now '" + action.value + "' in the file, because the server is full";
+        }
         if (!opened) co_return fail(postgres::to_error(opened.error(), "could not log in to the local server"));
         Result<void> set;
         if (action.kind == ActionKind::set_sync_names)

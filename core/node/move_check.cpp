@@ -6,6 +6,7 @@
 
 #include "model/view.hpp"
 #include "postgres/session.hpp"
+#include "server/server_connection.hpp"
 
 namespace pgcm::node {
 namespace {
@@ -68,7 +69,7 @@ class MoveChecker {
         const auto timeout = std::max(config_.policy.probe_timeout, min_identify_timeout);
         conninfo.set_default("dbname", config_.dbname).set("application_name", "pgcm");
         postgres::Session session(co_await boost::asio::this_coro::executor, resolver_);
-        const auto opened = co_await session.connect(std::move(conninfo), timeout);
+        const auto opened = co_await server::log_in(session, std::move(conninfo), timeout);
         if (!opened) co_return fail(postgres::to_error(opened.error(), "could not log in"));
 
         std::string sql{identity_sql};

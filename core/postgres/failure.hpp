@@ -26,4 +26,6 @@ Failure failed_login(pg_conn* connection);
 Failure lost_session(pg_conn* connection);
 Failure refused_statement(const pg_result* result);
 
+inline constexpr std::string_view too_many_connections = "53300";
+
 }  // namespace pgcm::postgres

@@ -4,6 +4,8 @@
 
 #include <boost/asio/this_coro.hpp>
 
+#include "os/server_processes.hpp"
+#include "os/signals.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/recovery_progress.hpp"
 
@@ -88,6 +90,20 @@ asio::awaitable<Result<void>> set_parameter(Session& session, std::string parame
                                             milliseconds timeout) {
     Parameters settings{{std::move(parameter), std::move(value)}};
     co_return co_await alter_and_reload(session, std::move(settings), timeout);
+}
+
+bool reload_server(const ServedDirectory& directory) {
+    const auto postmaster = postmaster_among(server_processes(directory));
+    return postmaster && signal_server_process(*postmaster, directory, reload_signal);
+}
+
+asio::awaitable<Result<void>> set_without_login(Site& site, std::string parameter, std::string value) {
+    auto& data = site.server.data();
+    Parameters settings{{std::move(parameter), std::move(value)}};
+    if (auto written = co_await data.set_parameters(std::move(settings)); !written) co_return written;
+    if (!reload_server(data.directory())) co_return fail("could not signal the local server, which is full");
+    co_await pause_for(5 * look_interval);  // so that the next probe does not ask for it again
+    co_return Result<void>{};
 }
 
 asio::awaitable<Result<std::string>> sync_slots(Site& site, std::string own) {

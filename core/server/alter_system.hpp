@@ -1,5 +1,6 @@
 #pragma once
 // Settings of a running server.
+#include "os/server_processes.hpp"
 #include "server/data_directory/auto_conf.hpp"
 #include "server/operations.hpp"
 #include "server/server_connection.hpp"
@@ -33,5 +34,10 @@ asio::awaitable<Result<std::string>> raise_settings(Site& site, ServerConnection
 
 // Resumes a paused replay, unless low settings have paused it: the server would exit then. Returns whether it did.
 boost::asio::awaitable<bool> resume_operator_pause(Site& site, ServerConnection& local);
+
+// By a signal. Returns whether it was sent.
+bool reload_server(const ServedDirectory& directory);
+// For a local server that has no connection left: by postgresql.auto.conf and a signal. Only a probe shows the effect.
+asio::awaitable<Result<void>> set_without_login(Site& site, std::string parameter, std::string value);
 
 }  // namespace pgcm::server

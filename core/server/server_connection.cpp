@@ -13,11 +13,11 @@ using postgres::Session;
 using postgres::Table;
 
 asio::awaitable<Answer<void>> log_in(Session& session, Conninfo conninfo, milliseconds timeout) {
-    constexpr std::string_view too_many_connections = "53300";
     const auto opened = co_await session.connect(conninfo, timeout);
-    if (opened || opened.error().sqlstate != too_many_connections) co_return opened;
+    if (opened || opened.error().sqlstate != postgres::too_many_connections) co_return opened;
     conninfo.set("replication", "database");
-    co_return co_await session.connect(std::move(conninfo), timeout);
+    const auto aside = co_await session.connect(std::move(conninfo), timeout);
+    co_return aside || aside.error().sqlstate.empty() ? aside : opened;
 }
 
 ServerConnection::ServerConnection(asio::any_io_executor executor, postgres::Resolver& resolver, Conninfo conninfo,
