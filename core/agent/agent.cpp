@@ -144,7 +144,8 @@ std::string Agent::status_message() const {
             message = with_backup_window(std::move(message), *window);
         if (host_checks_ && host_checks_->has_unsynced_files())
             message = failover::with_unsynced_files(std::move(message));
-        message = failover::with_failed_logins(std::move(message), *last_view_);
+        message = failover::with_failed_logins(std::move(message), *last_view_, login_check_.rejecting());
+        message = failover::with_slow_answers(std::move(message), observer_.prober().added_patience());
         message = with_hba_rejections(std::move(message), *last_view_);
         message = failover::with_host_alerts(std::move(message), alerts, *last_view_);
     }
@@ -214,6 +215,7 @@ void Agent::run_checks(const failover::Turn& turn, bool begins_action) {
     node_checker_->observe(view, turn.state, working_ > 0 || begins_action);
     archive_tracker_->observe(view, at_work_ || begins_action);
     if (config_.server.managed) hba_restorer_.observe(view);
+    if (!turn.state.no_primary_since) login_check_.observe(view);
 
     // A planned stop is over sooner, and must not be slowed down.
     const bool is_failing = turn.state.failing_since.value_or(view.at) + 1s < view.at;
@@ -233,8 +235,11 @@ std::optional<monitor::Heartbeat> Agent::heartbeat() const {
 }
 
 void Agent::publish(const failover::Turn& turn) {
-    TurnResult result{turn.view, alerts_to_report(turn.view), Verdict::no_primary, turn.decision};
+    TurnResult result{turn.view, all_alerts(turn.view), Verdict::no_primary, turn.decision};
     result.verdict = failover::verdict(result.view, result.alerts);
+    if (result.verdict == Verdict::healthy && poolers_.problem(0ms)) result.verdict = Verdict::degraded;
+    // Alerts page somebody, so they may wait. The verdict does not.
+    if (!options_.once) result.alerts = alert_filter_.apply(std::move(result.alerts), result.view);
     auto snapshot = seen(result, failover_.state(), config_.policy, around_.turns);
     snapshot.reads = !config_.local || config_.find(*config_.local)->takes_readers();
     for (const auto& node : config_.nodes)
@@ -482,6 +487,7 @@ void Agent::stop() {
     if (lease_executor_) lease_executor_->stop();
     if (hooks_) hooks_->stop();
     hba_updater_.stop();
+    login_check_.stop();
     poolers_.stop();
     if (node_checker_) node_checker_->stop();
     if (archive_tracker_) archive_tracker_->stop();

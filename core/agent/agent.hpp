@@ -14,6 +14,7 @@
 #include "agent/slot_keeper.hpp"
 #include "agent/virtual_ip/keeper.hpp"
 #include "monitor/host_watch.hpp"
+#include "monitor/login_check.hpp"
 #include "monitor/observer.hpp"
 #include "monitor/service_check.hpp"
 #include "node/hooks.hpp"
@@ -109,7 +110,7 @@ class Agent {
     bool may_stop_when_idle() const;
     void keep_slots(const View& view);
     Alerts own_alerts() const;
-    Alerts alerts_to_report(const View& view);
+    Alerts all_alerts(const View& view) const;
     bool local_accepts() const;
 
     asio::io_context& io_;
@@ -127,6 +128,7 @@ class Agent {
     HbaUpdater hba_updater_{io_.get_executor(), config_, observer_, around_.clock, around_.log, around_.workers};
     HbaRestorer hba_restorer_{io_.get_executor(), config_, observer_.resolver(), around_.log};
     monitor::ServiceCheck service_check_{io_.get_executor(), config_, around_.clock, observer_.resolver()};
+    monitor::LoginCheck login_check_{io_.get_executor(), config_, around_.clock, observer_};
     node::PoolerKeeper poolers_{io_.get_executor(), config_, around_.clock, around_.log};
 
     failover::Failover failover_;

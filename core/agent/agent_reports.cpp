@@ -5,6 +5,7 @@
 #include "failover/agent_reports.hpp"
 #include "failover/alerts.hpp"
 #include "failover/service.hpp"
+#include "failover/sync_record.hpp"
 #include "output/units.hpp"
 #include "output/words.hpp"
 
@@ -106,7 +107,7 @@ void Agent::tell_outage(const View& view) {
                     text, facts);
 }
 
-Alerts Agent::alerts_to_report(const View& view) {
+Alerts Agent::all_alerts(const View& view) const {
     auto alerts = failover::assess(view, config_.policy);
     // What this agent has published comes back in the view, later and without details.
     if (options_.for_real())
@@ -115,7 +116,7 @@ Alerts Agent::alerts_to_report(const View& view) {
             return of_this_agent && alert.node == config_.local;
         });
     for (auto& alert : own_alerts()) alerts.emplace_back(std::move(alert)).instance = config_.policy.instance;
-    if (!options_.once) return alert_filter_.apply(std::move(alerts), view);
+    if (!options_.once) return alerts;
 
     // Under cron, the other agents are connected only for a moment too.
     std::erase_if(alerts, [](const Alert& alert) { return alert.code == AlertCode::agent_missing; });
@@ -154,6 +155,14 @@ Alerts Agent::own_alerts() const {
         add(AlertCode::operation_failed, Severity::warning,
             {{"operation", name}, {"attempts", failure.in_a_row}, {"message", failure.what}});
     if (!last_view_ || !config_.local) return alerts;
+
+    // A third voter that is down has an alert of its own.
+    if (lease_executor_ && !lease_executor_->record_trouble().empty() && failover_.state().record_fails &&
+        !has(AlertCode::check_failed)) {
+        const auto& keeper = *last_view_->find_voter(failover::keeper_of(failover_.state(), config_.policy));
+        if (keeper.reach == Reach::accepting)
+            add(AlertCode::check_failed, Severity::warning, {{"message", lease_executor_->record_trouble()}});
+    }
 
     // A server that starts or stops is only unreachable.
     const auto& local = *last_view_->local_node();

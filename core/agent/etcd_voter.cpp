@@ -28,7 +28,7 @@ asio::awaitable<Result<failover::VoterAnswer>> EtcdVoter::ask(failover::VoterQue
 
     auto answer = vote_.answer(key);
     // All votes would show the same clock, and outvote the nodes that contradict it.
-    if (voter_.str() == config::first_etcd_voter) answer.clock = snapshot->date;
+    if (voter_.str() == first_etcd_voter) answer.clock = snapshot->date;
     answer.members = snapshot->members();
     if (terms_.looks_only) answer = supposed(std::move(answer), ask, terms_, false);
     co_return answer;

@@ -13,7 +13,7 @@ bool is_skipped(const failover::Output& output, bool dry_run) {
     if (!output.record->replacement.empty()) return dry_run;
     if (!output.turn) return false;
 
-    const auto reach = output.turn->view.witnesses.front().reach;
+    const auto reach = output.turn->view.find_voter(output.record->keeper)->reach;
     return reach != Reach::accepting && reach != Reach::unknown;
 }
 
@@ -38,10 +38,8 @@ LeaseExecutor::LeaseExecutor(asio::io_context& io, const config::Config& config,
                   else
                       reply.trouble = std::move(answer.error().what);
                   tell_(std::move(reply));
-              }) {
-    if (config.policy.sync_adaptive)
-        record_store_ = RecordStore::open(io.get_executor(), config, resolver, around_.clock);
-}
+              }),
+      resolver_(resolver) {}
 
 Result<void> LeaseExecutor::start() {
     if (around_.guard != nullptr) around_.guard->record_stops_in(config_.state_dir, config_.local->str());
@@ -82,14 +80,16 @@ void LeaseExecutor::exchange(failover::RecordRequest request) {
         if (stopping_) return;
         if (bug) std::rethrow_exception(bug);
 
-        const auto trouble = record ? "" : record.error().what;
-        if (std::exchange(record_trouble_, trouble) != trouble && !record)
-            around_.log.say(node::Level::warning, "lease", trouble);
+        if (!failover_.state().record_fails) record_trouble_.clear();
+        if (!record && std::exchange(record_trouble_, record.error().what) != record.error().what)
+            around_.log.say(node::Level::warning, "lease", record_trouble_);
         // The next request may begin at once: only when this coroutine has left the cancellation signal.
         const failover::RecordReplied reply{record ? std::optional{*record} : std::nullopt};
         asio::post(io_, [this, reply] { tell_(reply); });
     };
-    asio::co_spawn(io_, record_store_->exchange(std::move(request)),
+    auto& store = record_stores_[request.keeper];
+    if (!store) store = RecordStore::open(io_.get_executor(), config_, resolver_, around_.clock, request.keeper);
+    asio::co_spawn(io_, store->exchange(std::move(request)),
                    asio::bind_cancellation_slot(cancel_record_.slot(), ended));
 }
 

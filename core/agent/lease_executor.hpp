@@ -49,6 +49,8 @@ class LeaseExecutor {
     // Logs in to the other voters, whose votes are needed soon.
     void warm_up(const NodeName& except);
     void stop();
+    // The last error with the sync record.
+    const std::string& record_trouble() const { return record_trouble_; }
 
   private:
     void guard(const std::optional<failover::GuardTimes>& times);
@@ -67,7 +69,8 @@ class LeaseExecutor {
     AgentPort port_;
     std::optional<Watchdog> watchdog_;
     std::string watchdog_trouble_;
-    std::unique_ptr<RecordStore> record_store_;  // only with Policy::sync_adaptive
+    postgres::Resolver& resolver_;
+    std::map<NodeName, std::unique_ptr<RecordStore>> record_stores_;  // by keeper
     asio::cancellation_signal cancel_record_;
     std::string record_trouble_;
     milliseconds written_ttl_{0};  // in lease.json

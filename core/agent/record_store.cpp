@@ -17,8 +17,8 @@ milliseconds timeout_of(const failover::RecordRequest& request, const Policy& po
 class WitnessRecordStore final : public RecordStore {
   public:
     WitnessRecordStore(const asio::any_io_executor& executor, const config::Config& config,
-                       postgres::Resolver& resolver)
-        : config_(config), witness_(config.witnesses.front()), session_(executor, resolver) {}
+                       postgres::Resolver& resolver, const config::Witness& witness)
+        : config_(config), witness_(witness), session_(executor, resolver) {}
 
     asio::awaitable<Result<std::string>> exchange(failover::RecordRequest request) override {
         if (!session_.connected()) {
@@ -55,9 +55,13 @@ class EtcdRecordStore final : public RecordStore {
 
     asio::awaitable<Result<std::string>> exchange(failover::RecordRequest request) override {
         const auto deadline = clock_.now() + timeout_of(request, config_.policy);
-        if (request.replacement.empty()) {
+        if (request.replacement == request.expected) {
             const auto snapshot = co_await store_.read(deadline);
             if (!snapshot) co_return unusable(snapshot.error());
+            // A real write would add a revision, and nobody may compact this etcd.
+            if (!request.replacement.empty())
+                if (const auto tested = co_await store_.test_update(deadline); !tested)
+                    co_return unusable(tested.error());
             co_return snapshot->at(etcd::sync_record_key).text;
         }
 
@@ -81,9 +85,11 @@ class EtcdRecordStore final : public RecordStore {
 }  // namespace
 
 std::unique_ptr<RecordStore> RecordStore::open(const asio::any_io_executor& executor, const config::Config& config,
-                                               postgres::Resolver& resolver, const Clock& clock) {
-    if (config.witnesses.empty()) return std::make_unique<EtcdRecordStore>(config, resolver, clock);
-    return std::make_unique<WitnessRecordStore>(executor, config, resolver);
+                                               postgres::Resolver& resolver, const Clock& clock,
+                                               const NodeName& keeper) {
+    const auto witness = std::ranges::find(config.witnesses, keeper, &config::Witness::name);
+    if (witness == config.witnesses.end()) return std::make_unique<EtcdRecordStore>(config, resolver, clock);
+    return std::make_unique<WitnessRecordStore>(executor, config, resolver, *witness);
 }
 
 }  // namespace pgcm::agent

@@ -7,6 +7,7 @@
 
 #include "commands/cluster_wait.hpp"
 #include "commands/commands.hpp"
+#include "commands/forced_commits.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
@@ -50,7 +51,10 @@ class Command {
         const auto to = request_.kind == ActionKind::promote ? config_.local : target();
         if (!to) co_return nobody_to_follow();
         answer_.action = fmt::format("{} {}", name_of(request_.kind), to->str());
-        if (is_promoted_already()) co_return answer_;
+        if (is_promoted_already()) {
+            const auto commits = co_await force_commits();
+            co_return commits.map([this] { return answer_; });
+        }
         if (auto allowed = weigh(*to); !allowed) co_return fail(allowed.error());
         if (needs_nothing(*to)) co_return answer_;
         if (auto agreed = ask(*to); !agreed) co_return fail(agreed.error());
@@ -63,7 +67,8 @@ class Command {
         if (has_agent) local_node_.leave_peer_slots_to_agent();
         auto report = co_await act(*to);
         if (report && needs_lease() && has_agent && !request_.dry_run) {
-            const auto kept = co_await verify_lease();
+            auto kept = co_await verify_lease();
+            if (kept) kept = co_await force_commits();
             if (!kept) report = fail(kept.error());
         }
         const auto failed =
@@ -162,6 +167,12 @@ class Command {
         if (has_votes) co_return Result<void>{};
         co_return fail(config_.local->str() + " was promoted, but did not get the lease, so its agent fences it",
                        "`pgcm history` shows why; if the majority is lost for good, run `pgcm recover`");
+    }
+
+    asio::awaitable<Result<void>> force_commits() {
+        if (!request_.force || request_.dry_run || !config_.policy.may_continue_alone()) co_return Result<void>{};
+        auto site = local_node_.site(observer_.resolver());
+        co_return co_await let_commit_alone(config_, site);
     }
 
     // Under promises a primary with a lower term than its predecessor counts as superseded, and is fenced.

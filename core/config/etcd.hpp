@@ -1,6 +1,7 @@
 #pragma once
 // lease.etcd: its endpoints, and the votes that etcd has in the lease (PROTOCOL.md, "The lease in etcd").
 #include "config/config.hpp"
+#include "model/placement.hpp"
 
 namespace pgcm::config {
 
@@ -8,7 +9,6 @@ class Reader;
 struct Membership;
 
 inline constexpr const char* etcd_key = "lease.etcd";
-inline constexpr const char* first_etcd_voter = "etcd";
 
 struct EtcdEndpoint {
     bool uses_tls = false;

@@ -47,7 +47,7 @@ tl::unexpected<Error> name_is_taken(const config::Config& config) {
 }
 
 bool has_vote(const Snapshot& snapshot) {
-    return snapshot.at(vote_key(NodeName::make(config::first_etcd_voter).value())).revision != 0;
+    return snapshot.at(vote_key(NodeName::make(first_etcd_voter).value())).revision != 0;
 }
 
 asio::awaitable<Result<Snapshot>> read_snapshot(const config::Config& config, Session& session) {
@@ -135,7 +135,8 @@ asio::awaitable<Result<std::vector<std::string>>> usable_unlisted_members(const 
     // As many endpoints as members are taken for other names of them.
     if (!members || members->size() <= listed.size()) co_return usable;
 
-    for (const auto& urls : *members) {
+    for (const auto& member : *members) {
+        const auto& urls = member.client_urls;
         if (std::ranges::find_first_of(urls, listed) != urls.end()) continue;
         for (const auto& url : urls) {
             if (!may_be_added(url, config.lease.etcd)) continue;

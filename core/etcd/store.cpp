@@ -186,16 +186,17 @@ asio::awaitable<void> Store::keep_alive(LeaseId lease, BootTime deadline) {
     (void)co_await client_.write(std::move(request), deadline);
 }
 
-asio::awaitable<Answer<std::vector<std::vector<std::string>>>> Store::members(BootTime deadline) {
+asio::awaitable<Answer<std::vector<Member>>> Store::members(BootTime deadline) {
     Request request{"cluster/member/list", json::object()};
     const auto response = co_await client_.read(std::move(request), deadline);
     if (!response) co_return tl::unexpected(response.error());
     try {
-        std::vector<std::vector<std::string>> urls;
+        using Urls = std::vector<std::string>;
+        std::vector<Member> voting;
         for (const auto& member : response->body.at("members"))
             if (member.contains("clientURLs") && !member.value("isLearner", false))
-                urls.push_back(member.at("clientURLs").get<std::vector<std::string>>());
-        co_return urls;
+                voting.push_back({member.at("clientURLs").get<Urls>(), member.value("peerURLs", Urls{})});
+        co_return voting;
     } catch (const std::exception&) {
         co_return invalid_response();
     }

@@ -44,6 +44,10 @@ struct Update {
     std::string if_value{};              // if not empty, the condition instead of the revision
 };
 
+struct Member {
+    std::vector<std::string> client_urls, peer_urls;  // as advertised
+};
+
 struct Updated {
     bool succeeded = false;
     Snapshot snapshot;  // of the same transaction
@@ -73,8 +77,8 @@ class Store {
     // Such as NOSPACE, with which etcd answers reads but refuses writes. Empty: none, or etcd does not tell.
     asio::awaitable<std::string> alarm(BootTime deadline);
 
-    // The advertised client URLs of each member that has started and votes.
-    asio::awaitable<Answer<std::vector<std::vector<std::string>>>> members(BootTime deadline);
+    // Those that have started and vote.
+    asio::awaitable<Answer<std::vector<Member>>> members(BootTime deadline);
 
     const config::EtcdEndpoint& endpoint() const { return client_.endpoint(); }
 

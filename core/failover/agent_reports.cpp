@@ -22,7 +22,7 @@ constexpr std::array host_alerts{
     AlertCode::virtual_ip_failed,   AlertCode::archive_gap,      AlertCode::backup_failed,
     AlertCode::restore_unfinished,  AlertCode::hba_restored,     AlertCode::old_data_kept};
 
-constexpr std::string_view witnesses_key = "no_login";
+constexpr std::string_view witnesses_key = "no_login", nodes_key = "no_node_login";
 constexpr std::string_view locked_out_key = "locked_out";
 constexpr std::string_view unsynced_files_key = "unsynced_files";
 // A message that does not fit is lost as a whole, and with it the agent's promises. This covers the comment around it,
@@ -87,25 +87,37 @@ bool is_logged_in(const Observation& node, const Observation& voter, const View&
     if (voter.reach != Reach::accepting) return false;
     if (voter.node == node.node && !status_value(all_messages(node, view), locked_out_key).empty()) return false;
 
+    const auto is_listed = [&](std::string_view key, std::ptrdiff_t place) {
+        const auto list = fmt::format(",{},", status_value(all_messages(node, view), key));
+        return list.find(fmt::format(",{},", place)) != std::string::npos;
+    };
     const auto witness = std::ranges::find(view.witnesses, voter.node, &Observation::node);
-    if (witness != view.witnesses.end()) {
-        const auto listed = fmt::format(",{},", status_value(all_messages(node, view), witnesses_key));
-        return listed.find(fmt::format(",{},", witness - view.witnesses.begin())) == std::string::npos;
-    }
+    if (witness != view.witnesses.end()) return !is_listed(witnesses_key, witness - view.witnesses.begin());
+    const auto servers = view.servers();
+    if (is_listed(nodes_key, std::ranges::find(servers, voter.node, &Observation::node) - servers.begin()))
+        return false;
     // The sessions of a timer's run are too short to be seen.
     return !voter.sessions || node.timer_run || has_session(voter, agent_session(node.node));
 }
 
 // Witnesses show no sessions. They are listed by their position, because etcd may have many votes.
-std::string with_failed_logins(std::string message, const View& view) {
-    std::string list;
+std::string with_failed_logins(std::string message, const View& view, const std::set<NodeName>& rejecting) {
+    const auto append = [](std::string& list, std::size_t place) {
+        list += fmt::format("{}{}", list.empty() ? "" : ",", place);
+    };
+    std::string witnesses, nodes;
     for (std::size_t i = 0; i < view.witnesses.size(); ++i) {
         const auto reach = view.witnesses[i].reach;
-        if (reach != Reach::accepting && reach != Reach::unknown)
-            list += fmt::format("{}{}", list.empty() ? "" : ",", i);
+        if ((reach != Reach::accepting && reach != Reach::unknown) || rejecting.contains(view.witnesses[i].node))
+            append(witnesses, i);
     }
+    const auto servers = view.servers();
+    for (std::size_t i = 0; i < servers.size(); ++i)
+        if (rejecting.contains(servers[i]->node)) append(nodes, i);
+
+    message = with_status_value(std::move(message), nodes_key, nodes);
     if (is_agent_locked_out(view)) message = with_status_value(std::move(message), locked_out_key, "1");
-    return with_status_value(std::move(message), witnesses_key, list);
+    return with_status_value(std::move(message), witnesses_key, witnesses);
 }
 
 std::string with_unsynced_files(std::string message) {

@@ -1,5 +1,7 @@
 #pragma once
 // What a view shows of the agents: whether they run, where they can log in, and the alerts that only they can see.
+#include <set>
+
 #include "model/alert.hpp"
 #include "model/view.hpp"
 
@@ -13,7 +15,8 @@ bool expects_agents(const View& view, const Policy& policy);
 bool is_logged_in(const Observation& node, const Observation& voter, const View& view);
 
 // Each appends to an agent's status message; older agents ignore that.
-std::string with_failed_logins(std::string message, const View& view);
+// `rejecting` are the voters that keep its sessions, but admit no new one.
+std::string with_failed_logins(std::string message, const View& view, const std::set<NodeName>& rejecting = {});
 // The local server has written files with fsync off, which the agent has not synced since.
 std::string with_unsynced_files(std::string message);
 // The alerts' messages are cut to what the servers of the view can show.

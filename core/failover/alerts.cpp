@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "failover/elect.hpp"
+#include "failover/logical_slots.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
@@ -48,6 +49,23 @@ bool has_logical(const Observation& node, const std::string& name) {
     const auto slots = slots_of(node);
     return !keeps_none &&
            std::ranges::any_of(slots, [&](const Slot& slot) { return !slot.physical && slot.name == name; });
+}
+
+// The operator has asked for these to outlive a failover. A copy is temporary until the primary's slot has passed it.
+std::optional<Alert> unready_failover_slots(const Observation& primary, const View& view,
+                                            const std::optional<NodeName>& target) {
+    std::string slots, standbys;
+    for (const auto& node : view.nodes) {
+        const auto missed = slots_missed(primary, node);
+        if (missed.empty() || !accepts_as(Role::standby, node) || target.value_or(node.node) != node.node) continue;
+        slots = missed;
+        add(standbys, node.node.str());
+    }
+    if (slots.empty()) return std::nullopt;
+    return Alert{AlertCode::logical_slots_missing,
+                 Severity::warning,
+                 primary.node,
+                 {{"slots", slots}, {"standbys", standbys}, {"unready", slots}}};
 }
 
 AlertCode alert_of(Sickness sick) {
@@ -197,7 +215,9 @@ class Assessment {
             facts.insert(facts.end(), others.begin(), others.end());
             raise(code, severity, node.node, std::move(facts));
         };
-        if (node.commit_wait.value_or(0ms) > policy_.sync_degrade_after)
+        const auto longest_wait =
+            policy_.sync_degrade_after < Policy::never ? policy_.sync_degrade_after : Policy{}.sync_degrade_after;
+        if (node.commit_wait.value_or(0ms) > longest_wait)
             tell(AlertCode::commits_wait, Severity::critical, {{"wait_ms", node.commit_wait->count()}});
         if (policy_.sync_mode == SyncMode::off || view_.nodes.size() < 2) return;
         if (std::ranges::none_of(policy_.nodes, &NodePolicy::synchronous)) return;  // an asynchronous cluster
@@ -358,6 +378,8 @@ Facts facts_of_silence(const Observation& voter) {
 std::optional<Alert> assess_logical_slots(const View& view, const std::optional<NodeName>& target) {
     const auto serving = primaries(view, cluster_system(view));
     if (serving.size() != 1) return std::nullopt;
+    if (auto alert = unready_failover_slots(*serving.front(), view, target)) return alert;
+
     std::string names, standbys;
     const auto slots = slots_of(*serving.front());
     std::vector<bool> missing(slots.size());

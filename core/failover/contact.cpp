@@ -1,17 +1,21 @@
 #include "failover/contact.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "failover/decision_context.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
 #include "model/agent_status.hpp"
+#include "model/status_text.hpp"
 
 namespace pgcm::failover {
 namespace {
 
 // For this long after a stall, it counts towards a longer wait for the primary.
 constexpr auto stall_memory = 5min;
+constexpr std::string_view slow_answers_key = "slow_answers";
 
 bool is_silent(const Observation& node) {
     return node.reach == Reach::silent || node.reach == Reach::stalled;
@@ -57,14 +61,34 @@ void track_stalls(State& state, const View& view, const Policy& policy) {
 }
 
 // How long a silent primary is waited for. One stall can happen anywhere, and must not slow down the next failover.
-milliseconds stall_tolerance(const DecisionContext& context) {
-    auto stalls = context.state.stalls;
-    for (const auto& node : context.view.nodes) {
-        if (node.node == context.local.node) continue;
-        const auto reported = word_of(node.node, context.view, context.policy).value_or(Word{}).stalls;
-        stalls = {stalls.count + reported.count, std::max(stalls.longest, reported.longest)};
+FailoverDelay stall_delay(const View& view, const Policy& policy, const State* of_local_agent) {
+    Stalls all;
+    FailoverDelay delay{DelayCause::stalls};
+    for (const auto& node : view.nodes) {
+        const auto word = word_of(node.node, view, policy).value_or(Word{});
+        const auto& stalls =
+            node.node == view.local && of_local_agent != nullptr ? of_local_agent->stalls : word.stalls;
+        all = {all.count + stalls.count, std::max(all.longest, stalls.longest)};
+        delay.until = std::max(delay.until, word.stalls_end);
     }
-    return stalls.count < 2 ? 0ms : std::min(stalls.longest * 3 / 2, context.policy.lease_ttl);
+    if (all.count >= 2) delay.added = std::min(all.longest * 3 / 2, policy.lease_ttl);
+    return delay;
+}
+
+FailoverDelay slow_answers_delay(const Observation& lost, const View& view) {
+    FailoverDelay delay{DelayCause::slow_answers};
+    for (const auto& node : view.nodes) {
+        if (node.node == lost.node) continue;
+        for (const auto message : status_messages(node.node, view)) {
+            const auto [added, end] = status_text::halves(status_value(message, slow_answers_key), ':');
+            const auto number = [](std::string_view text) {
+                return status_text::read_number<std::uint32_t>(text).value_or(0);
+            };
+            delay.added = std::max(delay.added, milliseconds{number(added)});
+            delay.until = std::max(delay.until.value_or(WallTime{}), WallTime{std::chrono::seconds{number(end)}});
+        }
+    }
+    return delay;
 }
 
 }  // namespace
@@ -103,7 +127,7 @@ std::optional<BootTime> primary_expected_until(const DecisionContext& context) {
     if (last == nullptr || last->reach == Reach::accepting || !last->last_contact) return std::nullopt;
 
     std::optional<BootTime> until;
-    if (is_silent(*last)) until = state.no_primary_since.value_or(view.at) + stall_tolerance(context);
+    if (is_silent(*last)) until = state.no_primary_since.value_or(view.at) + stall_delay(view, policy, &state).added;
 
     // After an outage of the network the links return one by one. The primary may have been fenced meanwhile; it has
     // the most WAL, so waiting for its restart saves a rewind.
@@ -112,6 +136,24 @@ std::optional<BootTime> primary_expected_until(const DecisionContext& context) {
     if (was_outage)
         until = std::max<std::optional<BootTime>>(until, *back_at + policy.scan_period + policy.probe_timeout);
     return until > view.at ? until : std::nullopt;
+}
+
+std::optional<WallTime> end_of_stalls(const State& state, const View& view) {
+    if (!state.stalled_at) return std::nullopt;
+    return std::chrono::ceil<std::chrono::seconds>(view.taken_at + (*state.stalled_at + stall_memory - view.at));
+}
+
+std::string with_slow_answers(std::string message, const FailoverDelay& delay) {
+    if (!delay.until) return message;
+    return with_status_value(std::move(message), slow_answers_key,
+                             fmt::format("{}:{}", delay.added.count(), delay.until->time_since_epoch() / 1s));
+}
+
+std::vector<FailoverDelay> delays_without(const Observation& lost, const View& view, const Policy& policy) {
+    std::vector<FailoverDelay> delays{slow_answers_delay(lost, view)};
+    if (lost.role == Role::primary) delays.push_back(stall_delay(view, policy, nullptr));
+    std::erase_if(delays, [](const FailoverDelay& delay) { return delay.added == 0ms; });
+    return delays;
 }
 
 }  // namespace pgcm::failover

@@ -1,5 +1,6 @@
 #pragma once
 // Gaps in a node's contact with the others, and what an election makes of them (PROTOCOL.md, "Stalls and outages").
+#include "model/failover_delay.hpp"
 #include "model/state.hpp"
 #include "model/view.hpp"
 
@@ -17,5 +18,12 @@ bool reports_no_majority(const Observation& node, const View& view, const Policy
 bool has_stopped_answering(const Observation* node, const State& state, const Policy& policy, BootTime now);
 // Agents differ in sync.strict after an interrupted change of it, or if their files do.
 bool reports_strict(const NodeName& node, const View& view);
+
+// When this agent forgets the stalls of its node.
+std::optional<WallTime> end_of_stalls(const State& state, const View& view);
+// The status message with the time that this agent's heartbeats add to their deadline.
+std::string with_slow_answers(std::string message, const FailoverDelay& delay);
+// What the agents report that they would add to the wait for this node, if it fell silent now.
+std::vector<FailoverDelay> delays_without(const Observation& lost, const View& view, const Policy& policy);
 
 }  // namespace pgcm::failover

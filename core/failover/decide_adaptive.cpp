@@ -26,7 +26,7 @@ void write_record(DecisionContext& context, SyncState sync, Term term) {
         record.lsn = position(local).value_or(Lsn{});
     }
 
-    context.say(Rule::sync_record_changes, policy.witnesses.front(), {{"to", std::string{name_of(sync)}}});
+    context.say(Rule::sync_record_changes, keeper_of(state, policy), {{"to", std::string{name_of(sync)}}});
     context.decision.records = record;
 }
 

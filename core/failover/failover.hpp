@@ -25,7 +25,8 @@ struct VoterRequest {
 // To the third voter of two nodes: replace the sync record in one step if it is still `expected`, and show it.
 struct RecordRequest {
     std::string expected;     // empty: there is none
-    std::string replacement;  // empty: only read
+    std::string replacement;  // empty: only read; the same as `expected`: a test whether it can be written
+    NodeName keeper{};
     bool operator==(const RecordRequest&) const = default;
 };
 
@@ -190,7 +191,8 @@ class Failover {
     void judge_inheritance(const View& view);
     void remember_unleased(const View& view);
 
-    void read_record(Output& out);
+    void read_record(BootTime now, Output& out);
+    void void_misleading_record(double random, Output& out);
     void write_record(SyncRecord record, double random, Output& out);
 
     const Policy policy_;
@@ -240,7 +242,9 @@ class Failover {
     bool inheritance_judged_ = false;
 
     struct RecordExchange {
-        bool is_asking = false;
+        std::optional<RecordRequest> asking;
+        bool write_has_failed = false;
+        BootTime written_at{};                // or tried
         bool is_write_wanted = false;         // by a decision since the last answer
         std::string shown;                    // by the last answer
         std::optional<SyncRecord> sent;       // the latest write

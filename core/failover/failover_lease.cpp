@@ -1,11 +1,14 @@
 // Failover's part with the lease: what the voters are asked, and what their answers change.
 #include <algorithm>
 
+#include "failover/contact.hpp"
 #include "failover/failover.hpp"
 #include "failover/lease_validity.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/repair.hpp"
 #include "failover/rules.hpp"
+#include "failover/sync_record.hpp"
+#include "model/status_text.hpp"
 
 namespace pgcm::failover {
 
@@ -70,6 +73,12 @@ static bool was_just_promoted(const View& view, const State& state, const Policy
 Word Failover::with_timed_items(Word word, const View& view) {
     word.remedies = state_.remedies;
     if (!lease_) return word;
+
+    if (policy_.sync_adaptive) {
+        word.keeper = status_text::plain(keeper_of(state_, policy_));
+        word.record_fails = state_.record_fails;
+    }
+    word.stalls_end = end_of_stalls(state_, view);
 
     // The first failure may have been a part of the cure, as a restart for a hung restore_command is.
     const auto promotion = failures_.find(std::string{name_of(ActionKind::promote)});

@@ -4,11 +4,17 @@
 
 namespace pgcm::failover {
 
-const char* Failover::learn(const RecordReplied& reply, BootTime /*now*/, Output& /*out*/) {
+const char* Failover::learn(const RecordReplied& reply, BootTime now, Output& /*out*/) {
     const std::pair before{state_.sync_record, state_.record_status};
     const bool was_awaited = std::exchange(record_.is_write_wanted, false);
-    record_.is_asking = false;
-    if (reply.text) {
+    const auto request = std::exchange(record_.asking, std::nullopt).value();
+    if (!request.replacement.empty()) {
+        record_.write_has_failed = !reply.text;
+        record_.written_at = now;
+    }
+    state_.record_fails = !reply.text || record_.write_has_failed;
+
+    if (reply.text && request.keeper == keeper_of(state_, policy_)) {
         record_.shown = *reply.text;
         const auto shown = parse_sync_record(record_.shown, policy_.voter_names());
         note_sync_record(state_, shown, shown && shown == record_.sent);
@@ -18,16 +24,26 @@ const char* Failover::learn(const RecordReplied& reply, BootTime /*now*/, Output
     return was_awaited || before != std::pair{state_.sync_record, state_.record_status} ? "record" : nullptr;
 }
 
-void Failover::read_record(Output& out) {
-    if (!policy_.sync_adaptive || !lease_ || record_.is_asking) return;
+// Now and then it writes the same text again, so that a full disk or a lost privilege shows before it matters.
+void Failover::read_record(BootTime now, Output& out) {
+    if (!policy_.sync_adaptive || !lease_ || record_.asking) return;
 
-    record_.is_asking = true;
-    out.record = RecordRequest{};
+    const milliseconds test_period = record_.write_has_failed ? 2s : 10s;
+    const bool tests = state_.record_status != RecordStatus::unknown && now >= record_.written_at + test_period;
+    const auto text = tests ? record_.shown : "";
+    out.record = record_.asking = RecordRequest{text, text, keeper_of(state_, policy_)};
+}
+
+// Whatever has become of the local server.
+void Failover::void_misleading_record(double random, Output& out) {
+    const auto shown = parse_sync_record(record_.shown, policy_.voter_names());
+    if (state_.record_status == RecordStatus::lost && shown && is_misleading(*shown, state_, policy_))
+        write_record({.term = state_.sync_record->term, .primary = *policy_.local}, random, out);
 }
 
 void Failover::write_record(SyncRecord record, double random, Output& out) {
     record_.is_write_wanted = true;
-    if (std::exchange(record_.is_asking, true)) return;
+    if (record_.asking) return;
 
     if (record.state == SyncState::unverified) {
         record.id = static_cast<std::uint32_t>(random * std::numeric_limits<std::uint32_t>::max());
@@ -39,7 +55,7 @@ void Failover::write_record(SyncRecord record, double random, Output& out) {
     // It may be carried out at any later time, even if no answer comes.
     if (state_.record_status == RecordStatus::written) state_.record_status = RecordStatus::current;
     record_.sent = record;
-    out.record = RecordRequest{record_.shown, to_string(record)};
+    out.record = record_.asking = RecordRequest{record_.shown, to_string(record), keeper_of(state_, policy_)};
 }
 
 }  // namespace pgcm::failover

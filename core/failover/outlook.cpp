@@ -4,7 +4,9 @@
 #include <array>
 
 #include "failover/agent_reports.hpp"
+#include "failover/contact.hpp"
 #include "failover/elect.hpp"
+#include "failover/hosts.hpp"
 #include "failover/promises.hpp"
 #include "failover/service.hpp"
 #include "failover/stuck_server.hpp"
@@ -21,8 +23,10 @@ constexpr milliseconds promotion_time = 350ms;
 constexpr int round_trips_per_failover = 20;
 constexpr int round_trips_to_continue_alone = 4;
 
-bool share_address(const Observation& one, const Observation& other) {
-    return one.node == other.node || (!one.host.empty() && one.host == other.host && one.port == other.port);
+bool uses_promises(const View& view, const Policy& policy) {
+    return std::ranges::any_of(view.nodes, [&](const Observation& node) {
+        return word_of(node.node, view, policy).value_or(Word{}).promises;
+    });
 }
 
 bool receives_wal(const Observation& standby, const Observation& primary, const View& view, const Policy& policy) {
@@ -68,8 +72,8 @@ bool is_impaired(const Observation& voter, const Observation& primary, const Vie
 
 class LossAnalysis {
   public:
-    LossAnalysis(const Observation& lost, const Observation& primary, const View& view, const Policy& policy)
-        : lost_(lost), primary_(primary), view_(view), policy_(policy), outlook_{lost.node} {}
+    LossAnalysis(const Hosts& lost, const Observation& primary, const View& view, const Policy& policy)
+        : lost_(lost), primary_(primary), view_(view), policy_(policy) {}
 
     LossOutlook run() {
         if (survives(primary_))
@@ -85,7 +89,7 @@ class LossAnalysis {
     }
 
   private:
-    bool survives(const Observation& server) const { return !share_address(server, lost_); }
+    bool survives(const Observation& server) const { return outlives(server, lost_, view_); }
 
     // Its agent can change its settings, and it serves.
     bool can_act(const Observation& node) const {
@@ -128,12 +132,14 @@ class LossAnalysis {
                     });
 
         const auto names = read_sync_names(primary_.synchronous_standby_names.value_or(""));
-        if (!names || policy_.find(lost_.node) == nullptr) return;
+        const auto is_left = [&](const Observation* server) { return survives(*server); };
+        if (!names || std::ranges::all_of(view_.servers(), is_left)) return;
         const auto confirms = [&](const Observation& node) {
             return is_streaming_standby(node) && may_be_waited_for(node.node, primary_.node, policy_);
         };
         if (can_continue_alone()) {
             outlook_.outage = policy_.suspect_after + round_trips_to_continue_alone * longest_round_trip();
+            add_delays(other_node(primary_.node, view_));
         } else if (policy_.sync_strict || policy_.sync_mode == SyncMode::off) {
             require(Rule::commits_would_wait, primary_, nodes(), names->count, confirms);
             // With FIRST, commits wait for the lost standby until wal_sender_timeout.
@@ -145,12 +151,29 @@ class LossAnalysis {
 
     bool can_continue_alone() const {
         const auto record = record_trusted_by(primary_.node, view_, {}, policy_);
-        return policy_.may_continue_alone() && record && record->state != SyncState::unverified && can_act(primary_);
+        return policy_.may_continue_alone() && record && record->state != SyncState::unverified && can_act(primary_) &&
+               can_record(primary_);
+    }
+
+    bool can_record(const Observation& node) const {
+        const auto word = word_of(node.node, view_, policy_).value_or(Word{});
+        const auto& keeper = *view_.find_voter(keeper_of(word, policy_));
+        // Agents of an earlier release do not report that they fail.
+        return !word.record_fails && survives(keeper) && keeper.reach == Reach::accepting &&
+               keeper.role != Role::standby;
+    }
+
+    void add_delays(const Observation& lost) {
+        outlook_.delays = delays_without(lost, view_, policy_);
+        for (const auto& delay : outlook_.delays) *outlook_.outage += delay.added;
     }
 
     bool is_first_standby() const {
         return std::ranges::any_of(primary_.replicas.value_or(std::vector<Replica>{}), [&](const Replica& replica) {
-            return replica.application_name == application_name(lost_.node) && replica.sync_state == "sync";
+            const auto is_its_lost_server = [&](const Observation* server) {
+                return !survives(*server) && replica.application_name == application_name(server->node);
+            };
+            return replica.sync_state == "sync" && std::ranges::any_of(view_.servers(), is_its_lost_server);
         });
     }
 
@@ -172,9 +195,10 @@ class LossAnalysis {
         const auto is_prompt = [&](const Observation& node) {
             return !accepts_as(Role::standby, node) || (has_agent(node, view_, policy_) && !node.timer_run);
         };
-        if (std::ranges::all_of(view_.nodes, is_prompt))
-            outlook_.outage = expected_failover(policy_, state.by_promises, longest_round_trip()) +
-                              wait_for_standbys(*view_.find(*election.winner));
+        if (!std::ranges::all_of(view_.nodes, is_prompt)) return;
+        outlook_.outage = expected_failover(policy_, state.by_promises, longest_round_trip()) +
+                          wait_for_standbys(*view_.find(*election.winner));
+        if (state.by_promises) add_delays(primary_);
     }
 
     // A standby may still have the synchronous_standby_names of its time as the primary, or of its source.
@@ -209,6 +233,8 @@ class LossAnalysis {
                         return is_logged_in(candidate, voter, view_) && !(voter.vote && voter.vote->stranger) &&
                                !is_vote_stuck(voter, policy_);
                     });
+        if (policy_.sync_adaptive && !can_record(candidate) && outlook_.reasons.empty())
+            outlook_.reasons.push_back({Rule::sync_record_missing, candidate.node, {}});
         if (!can_act(candidate))
             outlook_.reasons.push_back(
                 {Rule::not_serving, candidate.node, {{"as", "a successor"}, {"message", "see its alerts"}}});
@@ -261,9 +287,7 @@ class LossAnalysis {
         state.last_lsn = primary_.written;
         state.last_sync_names = primary_.synchronous_standby_names.value_or("");
         state.no_primary_since = view_.at - policy_.failover_after - 2 * policy_.primary_start_timeout;
-        state.by_promises = std::ranges::any_of(view_.nodes, [&](const Observation& node) {
-            return word_of(node.node, view_, policy_).value_or(Word{}).promises;
-        });
+        state.by_promises = uses_promises(view_, policy_);
         for (const auto& node : view_.nodes)
             if (!has_agent(node, view_, policy_)) state.agentless_since[node.node.str()] = *state.no_primary_since;
         return state;
@@ -275,12 +299,29 @@ class LossAnalysis {
         return longest;
     }
 
-    const Observation& lost_;
+    const Hosts& lost_;
     const Observation& primary_;
     const View& view_;
     const Policy& policy_;
     LossOutlook outlook_;
 };
+
+LossOutlook analyse(const Hosts& lost, const View& view, const Policy& policy) {
+    const auto serving = primaries(view, cluster_system(view));
+    if (serving.size() == 1) return LossAnalysis{lost, *serving.front(), view, policy}.run();
+    return {.lost = {}, .reasons = {{serving.empty() ? Rule::no_primary : Rule::many_primaries, std::nullopt, {}}}};
+}
+
+// Whichever `count` of the others are lost too.
+bool writes_resume_without(const Hosts& lost, int count, Hosts others, const View& view, const Policy& policy) {
+    if (count == 0) return analyse(lost, view, policy).primary.has_value();
+    while (!others.empty()) {
+        auto more = lost;
+        more.insert(others.extract(others.begin()));
+        if (!writes_resume_without(more, count - 1, others, view, policy)) return false;
+    }
+    return true;
+}
 
 }  // namespace
 
@@ -289,21 +330,28 @@ bool is_vote_stuck(const Observation& voter, const Policy& policy) {
 }
 
 LossOutlook outlook_without(const NodeName& lost, const View& view, const Policy& policy) {
-    const auto serving = primaries(view, cluster_system(view));
-    if (serving.size() == 1) return LossAnalysis{*view.find_voter(lost), *serving.front(), view, policy}.run();
-    return {.lost = lost, .reasons = {{serving.empty() ? Rule::no_primary : Rule::many_primaries, std::nullopt, {}}}};
+    auto outlook = analyse({host_of(*view.find_voter(lost), view)}, view, policy);
+    outlook.lost = lost;
+    return outlook;
 }
 
 std::vector<LossOutlook> all_outlooks(const View& view, const Policy& policy) {
     std::vector<LossOutlook> outlooks;
-    const auto voters = view.voters();
-    for (const auto* voter : voters) {
-        const auto* first_there =
-            *std::ranges::find_if(voters, [&](const Observation* other) { return share_address(*other, *voter); });
-        if (voter->reach == Reach::accepting && voter == first_there)
+    Hosts examined;
+    for (const auto* voter : view.voters())
+        if (voter->reach == Reach::accepting && examined.insert(host_of(*voter, view)).second)
             outlooks.push_back(outlook_without(voter->node, view, policy));
-    }
     return outlooks;
+}
+
+std::map<std::string, LossOutlook> site_outlooks(const View& view, const Policy& policy) {
+    std::map<std::string, LossOutlook> outlooks;
+    for (const auto& [site, hosts] : hosts_by_site(view, policy)) outlooks[site] = analyse(hosts, view, policy);
+    return outlooks;
+}
+
+bool is_strict_without_promises(const View& view, const Policy& policy) {
+    return policy.quorum == Quorum::majority && counts_nodes(policy) && !uses_promises(view, policy);
 }
 
 int confirming_standbys(const Policy& policy) {
@@ -331,11 +379,17 @@ int configured_tolerance(const Policy& policy) {
 int present_tolerance(const std::vector<LossOutlook>& outlooks, const View& view, const Policy& policy) {
     const auto writes_resume = [](const LossOutlook& outlook) { return outlook.primary.has_value(); };
     if (outlooks.empty() || !std::ranges::all_of(outlooks, writes_resume)) return 0;
+    if (is_strict_without_promises(view, policy)) return 1;
 
     const auto& primary = *primaries(view, cluster_system(view)).front();
     const auto impaired = std::ranges::count_if(
         view.voters(), [&](const Observation* voter) { return is_impaired(*voter, primary, view, policy); });
-    return std::max(configured_tolerance(policy) - static_cast<int>(impaired), 1);
+    const int by_votes = std::max(configured_tolerance(policy) - static_cast<int>(impaired), 1);
+    if (view.placement == Placement{}) return by_votes;
+
+    int hosts = 1;
+    while (hosts < by_votes && writes_resume_without({}, hosts + 1, all_hosts(view), view, policy)) ++hosts;
+    return hosts;
 }
 
 milliseconds expected_failover(const Policy& policy, bool by_promises, milliseconds round_trip) {

@@ -4,6 +4,7 @@
 
 #include "failover/agent_reports.hpp"
 #include "failover/elect.hpp"
+#include "failover/hosts.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/outlook.hpp"
 #include "failover/promises.hpp"
@@ -59,7 +60,8 @@ void add_durability_alert(const Observation& node, const View& view, const Polic
 std::optional<Alert> failover_alert(const Observation& primary, const View& view, const Policy& policy) {
     const bool is_promised = configured_tolerance(policy) > 0 && policy.mode == FailoverMode::automatic &&
                              !paused(view, {}) && expects_agents(view, policy);
-    if (!is_promised) return std::nullopt;
+    const auto is_beside_it = [&](const Observation& node) { return host_of(node, view) == host_of(primary, view); };
+    if (!is_promised || std::ranges::all_of(view.nodes, is_beside_it)) return std::nullopt;
 
     auto outlook = outlook_without(primary.node, view, policy);
     if (outlook.primary) return std::nullopt;
@@ -69,6 +71,11 @@ std::optional<Alert> failover_alert(const Observation& primary, const View& view
     if (cause.node) facts.push_back({"about", cause.node->str()});
     facts.insert(facts.end(), cause.facts.begin(), cause.facts.end());
     return Alert{AlertCode::failover_impossible, Severity::warning, primary.node, std::move(facts)};
+}
+
+bool runs_command(const Observation& primary) {
+    return std::ranges::any_of(primary.sessions.value_or(std::vector<std::string>{}),
+                               [](const std::string& session) { return session.starts_with(command_session); });
 }
 
 // The first rule that admits a client on the primary only, or rejects it on the standby only.
@@ -120,6 +127,8 @@ Alerts assess_readiness(const View& view, const Policy& policy) {
     if (auto alert = unfinished_operation(view, policy.instance)) alerts.push_back(std::move(*alert));
     const auto serving = primaries(view, cluster_system(view));
     if (serving.size() != 1) return alerts;
+    if (policy.is_in_transition && !runs_command(*serving.front()))
+        alerts.push_back({AlertCode::change_unfinished, Severity::warning, std::nullopt, {}});
     if (auto alert = failover_alert(*serving.front(), view, policy)) alerts.push_back(std::move(*alert));
     for (const auto& member : policy.nodes) {
         const auto* node = view.find(member.name);

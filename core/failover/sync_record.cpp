@@ -2,8 +2,65 @@
 
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
+#include "model/status_text.hpp"
 
 namespace pgcm::failover {
+namespace {
+
+void change_keeper(State& state, const NodeName& keeper, const Policy& policy) {
+    if (keeper != keeper_of(state, policy)) {
+        state.record_status = RecordStatus::unknown;
+        state.keeper_fails_since.reset();
+    }
+    state.record_keeper = keeper;
+}
+
+// PROTOCOL.md, "Two nodes and a third vote", rule 7. Without etcd no node may fail anyway.
+NodeName best_keeper(const State& state, const View& view, const Policy& policy) {
+    const auto answers = [&](const NodeName& name) { return view.find_voter(name)->reach == Reach::accepting; };
+    const auto& present = keeper_of(state, policy);
+    const auto etcd = std::ranges::find(policy.witnesses, first_etcd_voter, &NodeName::str);
+    if (etcd != policy.witnesses.end()) return answers(*etcd) ? *etcd : present;
+    if (view.at < state.keeper_fails_since.value_or(view.at) + policy.lease_ttl) return present;
+
+    auto in_turn = policy.witnesses;
+    std::ranges::rotate(in_turn, std::next(std::ranges::find(in_turn, present)));
+    const auto next = std::ranges::find_if(in_turn, answers);
+    return next != in_turn.end() ? *next : present;
+}
+
+// Only while the standby streams, because a new record is of no use before it is verified.
+void choose_keeper(State& state, const View& view, const Policy& policy) {
+    const auto& standby = other_node(*view.local, view);
+    const auto theirs = word_of(standby.node, view, policy);
+    if (!theirs || !theirs->promises || theirs->misses || !streams(standby, *view.local_node(), policy)) return;
+
+    if (!state.record_fails && !theirs->record_fails)
+        state.keeper_fails_since.reset();
+    else if (!state.keeper_fails_since)
+        state.keeper_fails_since = view.at;
+    change_keeper(state, theirs->keeper.empty() ? policy.witnesses.front() : best_keeper(state, view, policy), policy);
+}
+
+}  // namespace
+
+const NodeName& keeper_of(const State& state, const Policy& policy) {
+    const auto found = std::ranges::find(policy.witnesses, state.record_keeper.value_or(NodeName{}));
+    return found != policy.witnesses.end() ? *found : policy.witnesses.front();
+}
+
+const NodeName& keeper_of(const Word& word, const Policy& policy) {
+    const auto found = std::ranges::find(policy.witnesses, word.keeper, status_text::plain);
+    return found != policy.witnesses.end() ? *found : policy.witnesses.front();
+}
+
+// A record of a later term is that of a successor.
+bool is_misleading(const SyncRecord& shown, const State& state, const Policy& policy) {
+    const auto& known = state.sync_record;
+    const bool may_have_led_alone = known && known->primary == policy.local && known->state != SyncState::in_sync;
+    return may_have_led_alone && !shown.continues(*known) && shown.state != SyncState::unverified &&
+           shown.term <= known->term;
+}
 
 void note_sync_record(State& state, const std::optional<SyncRecord>& shown, bool is_own) {
     const bool is_new = is_own && shown->state == SyncState::unverified;
@@ -25,11 +82,19 @@ void track_sync_record(State& state, const View& view, const Policy& policy, con
     const auto* local = view.local_node();
     if (local == nullptr) return;
     if (local->synchronous_standby_names.value_or("").empty()) state.standby_verified = false;
-    if (primary == nullptr || !streams(*local, *primary, policy)) return;
+    if (primary == local) return choose_keeper(state, view, policy);
 
-    const auto theirs = word_of(primary->node, view, policy).value_or(Word{}).record;
-    if (!theirs || (state.sync_record && state.sync_record->id == theirs->id)) return;
-    state.sync_record = theirs;
+    // The third voter may forget that this node is out of sync, but then the node itself knows.
+    const auto theirs = word_of(other_node(local->node, view).node, view, policy).value_or(Word{});
+    if (!theirs.record) return;
+    const auto& known = state.sync_record;
+    const bool is_excluded =
+        known && theirs.record != known && theirs.record->continues(*known) && theirs.record->excludes(local->node);
+
+    const bool follows = primary != nullptr && streams(*local, *primary, policy);
+    if (follows) change_keeper(state, keeper_of(theirs, policy), policy);
+    if (!is_excluded && (!follows || (known && known->id == theirs.record->id))) return;
+    state.sync_record = theirs.record;
     state.record_status = RecordStatus::unknown;
 }
 
@@ -49,10 +114,14 @@ std::optional<Reason> against_third_promise(const Observation& node, const View&
                                             const Policy& policy) {
     const auto record = record_trusted_by(node.node, view, state, policy);
     if (!record || record->state == SyncState::unverified) return Reason{Rule::sync_record_missing, node.node, {}};
-    if (!record->excludes(node.node)) return std::nullopt;
+    if (record->excludes(node.node))
+        return Reason{
+            Rule::out_of_sync, node.node, {{"primary", record->primary.str()}, {"since", format_time(record->since)}}};
 
-    Facts facts{{"primary", record->primary.str()}, {"since", format_time(record->since)}};
-    return Reason{Rule::out_of_sync, node.node, std::move(facts)};
+    // A candidate itself tries all the same.
+    const bool is_candidate = node.node == view.local && state.record_status != RecordStatus::unknown;
+    if (is_candidate || !word_of(node.node, view, policy).value_or(Word{}).record_fails) return std::nullopt;
+    return Reason{Rule::sync_record_missing, node.node, {{"message", "its agent cannot use the record"}}};
 }
 
 std::optional<Reason> lacks_second_promise(const Observation& node, const View& view, const State& state,

@@ -12,6 +12,13 @@ void note_sync_record(State& state, const std::optional<SyncRecord>& shown, bool
 // A standby trusts the record of the primary that it streams from. `primary` is null unless there is exactly one.
 void track_sync_record(State& state, const View& view, const Policy& policy, const Observation* primary);
 
+// The voter on which this agent has the record.
+const NodeName& keeper_of(const State& state, const Policy& policy);
+// The same for the agent that says this.
+const NodeName& keeper_of(const Word& word, const Policy& policy);
+// The third voter has been set back, and this record could get a standby elected that lacks commits of the local node.
+bool is_misleading(const SyncRecord& shown, const State& state, const Policy& policy);
+
 // The newest version in view of the record that the agent of this node trusts.
 std::optional<SyncRecord> record_trusted_by(const NodeName& node, const View& view, const State& state,
                                             const Policy& policy);

@@ -331,6 +331,7 @@ State durable_part(const State& state) {
     if (kept.promotes) kept.promotes->only_planned = false;
     if (kept.tried) kept.tried->ended_at.reset();
     kept.sync_record = state.sync_record;
+    kept.record_keeper = state.record_keeper;
     kept.memory_lost = state.memory_lost;
     return kept;
 }

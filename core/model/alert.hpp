@@ -77,6 +77,7 @@ enum class AlertCode {
     libraries_differ,
     hba_restored,
     old_data_kept,
+    change_unfinished,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

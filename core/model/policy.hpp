@@ -71,6 +71,7 @@ struct Policy {
     milliseconds sync_degrade_after{5000};
     // Strict with two nodes, but the primary continues alone once the first witness has recorded that.
     bool sync_adaptive = false;
+    bool is_in_transition = false;  // by an intermediate version of the membership; no decision depends on it
     bool operator==(const Policy&) const = default;
 
     // A node or a copy.

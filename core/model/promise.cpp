@@ -12,6 +12,19 @@ using status_text::plain;
 using status_text::read_node;
 using status_text::read_number;
 
+void read_flag(Word& word, std::string_view key) {
+    if (key == "promises") word.promises = word.can_promise = true;
+    if (key == "can_promise") word.can_promise = true;
+    if (key == "unsure") word.unsure = true;
+    if (key == "promoting") word.promoting = true;
+    if (key == "unelected") word.unelected = true;
+    if (key == "misses_primary") word.misses = true;
+    if (key == "repairing") word.repairing = true;
+    if (key == "no_majority") word.no_majority = true;
+    if (key == "abstains") word.abstains = true;
+    if (key == "record_fails") word.record_fails = true;
+}
+
 // The items whose value begins with "NUMBER:MILLISECONDS".
 void read_timed_item(Word& word, std::string_view key, Term number, std::string_view rest,
                      const std::vector<NodeName>& nodes) {
@@ -73,7 +86,10 @@ std::string text_of(const Word& word) {
     if (word.no_majority) text += " no_majority";
     if (word.abstains) text += " abstains";
     if (word.record) text += " record=" + to_string(*word.record);
+    if (!word.keeper.empty()) text += " keeper=" + word.keeper;
+    if (word.record_fails) text += " record_fails";
     if (word.stalls.count != 0) text += fmt::format(" stalls={}:{}", word.stalls.count, word.stalls.longest.count());
+    text += time_item("stalls_end", word.stalls_end);
     text += time_item("restarted", word.remedies.restart) + time_item("replaced", word.remedies.failover);
     return text.substr(text.starts_with(' ') ? 1 : 0);
 }
@@ -86,23 +102,17 @@ Word read_word(std::string_view text, const std::vector<NodeName>& nodes) {
         const auto [key, value] = halves(item, '=');
         const auto [number, rest] = halves(value, ':');
         const auto term = read_number<Term>(number);
-        if (key == "promises") word.promises = word.can_promise = true;
-        if (key == "can_promise") word.can_promise = true;
-        if (key == "unsure") word.unsure = true;
-        if (key == "promoting") word.promoting = true;
-        if (key == "unelected") word.unelected = true;
+        read_flag(word, key);
         if (key == "sick") word.sick = from_name<Sickness>(value).value_or(Sickness::none);
-        if (key == "misses_primary") word.misses = true;
         if (key == "above") word.above = term.value_or(0);
         if (key == "free") word.free = term.value_or(0);
         if (key == "promotes") word.promotes = term.value_or(0);
-        if (key == "repairing") word.repairing = true;
-        if (key == "no_majority") word.no_majority = true;
-        if (key == "abstains") word.abstains = true;
         if (key == "wal") word.reached = parse_progress(value);
         if (key == "record") word.record = parse_sync_record(value, nodes);
+        if (key == "keeper") word.keeper = value;
         if (!term) continue;
 
+        if (key == "stalls_end") word.stalls_end = WallTime{std::chrono::seconds{*term}};
         if (key == "restarted") word.remedies.restart = WallTime{std::chrono::seconds{*term}};
         if (key == "replaced") word.remedies.failover = WallTime{std::chrono::seconds{*term}};
         if (const auto to = key == "promise" ? read_node(rest, nodes) : std::nullopt)

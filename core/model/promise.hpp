@@ -84,6 +84,9 @@ struct Word {
     Stalls stalls{};
     std::optional<SyncRecord> record{};  // that it trusts, and has on disk
     Remedies remedies{};
+    std::string keeper{};       // of the sync record, as status_text::plain(); earlier releases use the first witness
+    bool record_fails = false;  // it cannot read the sync record, or cannot write it
+    std::optional<WallTime> stalls_end{};  // when its `stalls` are forgotten
     bool operator==(const Word&) const = default;
 };
 

@@ -118,6 +118,9 @@ struct State {
     // Two nodes and a third vote. The record is durable: the newest version that this agent knows of the one it trusts.
     std::optional<SyncRecord> sync_record;
     RecordStatus record_status = RecordStatus::unknown;
+    std::optional<NodeName> record_keeper;       // durable: the voter that has it; empty: the first witness
+    bool record_fails = false;                   // the last read or the last write has failed
+    std::optional<BootTime> keeper_fails_since;  // for either agent
     bool standby_verified =
         false;  // since that version was read, commits were seen to wait and the standby to have all
 

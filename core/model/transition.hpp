@@ -33,6 +33,7 @@ struct Transition {
     void apply_to(Policy& policy) const {
         const bool is_primary = policy.local == primary;
         const auto& sync = is_primary ? on_primary : on_standbys;
+        policy.is_in_transition = true;
         policy.sync_mode = sync.mode;
         policy.sync_count = sync.count;
         policy.sync_strict = sync.strict;

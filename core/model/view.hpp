@@ -4,6 +4,7 @@
 #include "model/local_host.hpp"
 #include "model/observation.hpp"
 #include "model/operation.hpp"
+#include "model/placement.hpp"
 #include "model/policy.hpp"
 
 namespace pgcm {
@@ -20,6 +21,7 @@ struct View {
     std::optional<LocalHost> host;            // empty when `local` is, or when nobody looked
     std::optional<OperationFile> operation;   // under way on the local node, or left there by one that was killed
     std::optional<PlannedSummary> planned{};  // an upgrade or a restore by this host's record, which needs no server
+    Placement placement{};
     bool operator==(const View&) const = default;
 
     // A node or a copy.
@@ -63,6 +65,8 @@ bool stands(const SwitchoverRequest& request, const View& view);
 std::string agent_session(const NodeName& node);   // the node's agent, on the servers that it looks at
 std::string clone_session(const NodeName& node);   // pg_basebackup, on the server that is copied to the node
 std::string rewind_session(const NodeName& node);  // pg_rewind, likewise
+// Begins that of the command that has the cluster's command lock. The rest describes the command.
+inline constexpr std::string_view command_session = "pgcm-lock/";
 // On the target of a switchover: the old primary's server is proven stopped, and the target has all of its WAL.
 std::string handover_session(const std::string& id);
 // The target of a switchover opens it on its own server, then looks for the handover session, then calls pg_promote.

@@ -20,6 +20,7 @@ namespace {
 constexpr milliseconds inventory_timeout = 30s;
 constexpr milliseconds inventory_retry = 5s;
 constexpr milliseconds full_server_retry = 5s;
+constexpr nanoseconds slow_answer_half_life = 5min;
 // A reload of the configuration tells itself. What the role was granted since does not.
 constexpr milliseconds settings_last = 60s;
 constexpr milliseconds inventory_patience = 5s;  // of somebody who waits for it
@@ -379,17 +380,27 @@ bool NodeProbe::beats() const {
 milliseconds NodeProbe::limit() const {
     if (!beats()) return timeout_;
     constexpr milliseconds longest = 3s;
-    constexpr nanoseconds half_life = 5min;
-    const auto forgotten = 1 + (clock_.now() - slowest_at_) / half_life;
+    const auto forgotten = 1 + (clock_.now() - slowest_at_) / slow_answer_half_life;
     const auto jitter = std::max(slowest_ / forgotten - round_trip_, nanoseconds{0});
     return std::clamp(to_ms(round_trip_ + 2 * jitter), heartbeat_->limit, std::max(longest, heartbeat_->limit));
+}
+
+FailoverDelay NodeProbe::added_patience() const {
+    constexpr milliseconds step = 100ms;
+    if (!beats() || limit() < heartbeat_->limit + step) return {};
+
+    const auto half_lives = 2 * slowest_ / (heartbeat_->limit + round_trip_);
+    const auto remaining = std::max(slowest_at_ + half_lives * slow_answer_half_life - clock_.now(), 0ns);
+    return {DelayCause::slow_answers, (limit() - heartbeat_->limit) / step * step,
+            std::chrono::ceil<std::chrono::seconds>(clock_.wall() + remaining)};
 }
 
 // An answer that is late says how long the next one may take, but not that of a host that was frozen for longer.
 void NodeProbe::heard(BootTime asked_at) {
     const auto now = clock_.now();
     const nanoseconds took = now - std::exchange(unanswered_since_, std::nullopt).value_or(asked_at);
-    if ((heartbeat_ && took > 2 * heartbeat_->limit) || took < slowest_ / (1 + (now - slowest_at_) / nanoseconds{5min}))
+    if ((heartbeat_ && took > 2 * heartbeat_->limit) ||
+        took < slowest_ / (1 + (now - slowest_at_) / slow_answer_half_life))
         return;
     slowest_ = took;
     slowest_at_ = now;

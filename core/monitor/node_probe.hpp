@@ -3,6 +3,7 @@
 #include <bit>
 #include <boost/asio/steady_timer.hpp>
 
+#include "model/failover_delay.hpp"
 #include "monitor/status_query.hpp"
 #include "postgres/session.hpp"
 
@@ -75,6 +76,8 @@ class NodeProbe {
     const Observation& latest() const { return latest_; }
     // When the server last loaded its configuration, as it prints that; empty: unknown.
     std::string configuration_time() const { return settings_ ? settings_->loaded : ""; }
+    // How much longer than usual a heartbeat may take, because of slow answers. Without an end if that is negligible.
+    FailoverDelay added_patience() const;
     bool is_witness() const { return target_.witness; }
     // Whether the same server answered both: two addresses may lead to one.
     bool met_the_same_server(const NodeProbe& other) const;

@@ -11,7 +11,9 @@
 #include "failover/alerts.hpp"
 #include "failover/rules.hpp"
 #include "monitor/etcd_probe.hpp"
+#include "monitor/placement_probe.hpp"
 #include "server/data_directory/operation_log.hpp"
+#include "server/local_server.hpp"
 #include "server/operation_files.hpp"
 
 namespace pgcm::monitor {
@@ -51,6 +53,13 @@ std::vector<Target> targets(const config::Config& config, const std::vector<Node
     return all;
 }
 
+asio::awaitable<void> watch_placement(PlacementProbe& probe) {
+    for (;;) {
+        co_await probe.observe();
+        co_await server::pause_for(PlacementProbe::period);
+    }
+}
+
 // An agent that reloads closes its sessions, and opens new ones a moment later.
 bool may_be_reloading(const View& view, const Policy& policy) {
     const auto alerts = failover::assess(view, policy);
@@ -87,10 +96,15 @@ void Prober::add(std::unique_ptr<EtcdProbe> etcd) {
     etcd_ = std::move(etcd);
 }
 
+void Prober::add(std::unique_ptr<PlacementProbe> placement) {
+    placement_ = std::move(placement);
+}
+
 asio::awaitable<void> Prober::look_once(bool with_inventory) {
     std::vector<asio::awaitable<void>> looks;
     for (const auto& probe : probes_) looks.push_back(probe->observe(with_inventory));
     if (etcd_) looks.push_back(etcd_->observe());
+    if (placement_) looks.push_back(placement_->observe());
     co_await side_by_side(std::move(looks));
 }
 
@@ -130,6 +144,7 @@ void Prober::start(ScanSchedule scans, milliseconds inventory_period, std::funct
         spawn([=, this] { return probes_[i]->watch_inventory(inventory_period); });
         spawn([=, this] { return probes_[i]->watch_history(); });
     }
+    if (placement_) spawn([this] { return watch_placement(*placement_); });
     if (etcd_)
         spawn([=, this] { return etcd_->watch(scans, [=, this](bool changed) { looked(probes_.size(), changed); }); });
 }
@@ -166,6 +181,17 @@ void Prober::watch_commits(bool wanted) {
 void Prober::say(const std::string& remark) {
     for (const auto& probe : probes_)
         if (!probe->is_witness()) probe->say(remark);
+}
+
+FailoverDelay Prober::added_patience() const {
+    FailoverDelay longest;
+    for (const auto& probe : probes_)
+        longest = std::ranges::max({longest, probe->added_patience()}, {}, &FailoverDelay::added);
+    return longest;
+}
+
+Placement Prober::placement() const {
+    return placement_ ? placement_->latest() : Placement{};
 }
 
 std::vector<Observation> Prober::witnesses() const {
@@ -210,6 +236,7 @@ Observer::Observer(asio::any_io_executor executor, const config::Config& config,
     auto votes = config::etcd_voters(config);
     std::erase_if(votes, [&](const NodeName& name) { return !only.empty() && std::ranges::count(only, name) == 0; });
     if (!votes.empty()) prober_.add(std::make_unique<EtcdProbe>(executor, resolver_, clock, config, votes));
+    if (sees_all_) prober_.add(std::make_unique<PlacementProbe>(config, resolver_, clock));
 }
 
 asio::awaitable<void> Observer::look(bool with_inventory) {
@@ -252,6 +279,7 @@ View Observer::view(std::optional<LocalHost> host) const {
         (copy != nullptr ? view.copies : view.nodes).push_back(std::move(seen));
     }
     view.witnesses = prober_.witnesses();
+    view.placement = prober_.placement();
     view.host = std::move(host);
     if (as_ != As::command || !config_.local) return view;
 

@@ -10,6 +10,7 @@ namespace pgcm::monitor {
 namespace asio = boost::asio;
 
 class EtcdProbe;
+class PlacementProbe;
 
 // Runs them all, none of which waits for another, and comes back when the last has ended.
 asio::awaitable<void> side_by_side(std::vector<asio::awaitable<void>> tasks);
@@ -24,6 +25,7 @@ class Prober {
     ~Prober();
     // Its votes come after the other witnesses. Before start().
     void add(std::unique_ptr<EtcdProbe> etcd);
+    void add(std::unique_ptr<PlacementProbe> placement);
 
     // One look at every node; returns when the last has answered or run into its deadline.
     asio::awaitable<void> look_once(bool with_inventory);
@@ -49,6 +51,8 @@ class Prober {
     // must not contain "/*" or "*/".
     void say(const std::string& remark);
 
+    FailoverDelay added_patience() const;  // the longest of any probe
+    Placement placement() const;
     std::vector<Observation> witnesses() const;
     // One server may answer at the addresses of several nodes: by a cloned /etc/hosts, a virtual address, a wrong
     // conninfo. It is the local node's where that is one of them, else the first one's; the others are unresolved, so
@@ -62,7 +66,8 @@ class Prober {
 
     asio::any_io_executor executor_;
     std::vector<std::unique_ptr<NodeProbe>> probes_;
-    std::unique_ptr<EtcdProbe> etcd_;  // may be null
+    std::unique_ptr<EtcdProbe> etcd_;            // may be null
+    std::unique_ptr<PlacementProbe> placement_;  // likewise
     std::vector<std::unique_ptr<asio::cancellation_signal>> running_;
     std::function<void(const std::string&)> failed_;
     bool stopped_ = false;

@@ -22,7 +22,7 @@ bool has_server(const View& view, Reach reach) {
 }
 
 tl::unexpected<Error> held_by(const std::string& session) {
-    return fail(ErrorCode::busy, "another command is in progress: " + session.substr(postgres::command_session.size()),
+    return fail(ErrorCode::busy, "another command is in progress: " + session.substr(command_session.size()),
                 "retry when it has finished, or interrupt it");
 }
 
@@ -30,7 +30,7 @@ tl::unexpected<Error> held_by(const std::string& session) {
 
 CommandLock::CommandLock(config::Config config, const std::string& title, std::vector<Precondition> preconditions)
     : cluster_(with_lock_timeout(std::move(config)),
-               fmt::format("{}{}, by {}", postgres::command_session, title, user_and_host())),
+               fmt::format("{}{}, by {}", command_session, title, user_and_host())),
       preconditions_(std::move(preconditions)) {}
 
 // A server that answers late may be the primary, which shows the running operation and the lock.
@@ -50,12 +50,12 @@ Result<void> CommandLock::check_preconditions() {
 // All commands lock in the same order, so one of two always succeeds. A standby that fails meanwhile is left out.
 Result<void> CommandLock::try_lock() {
     // Any role may take an advisory lock, so only the sessions of other commands are in the way.
-    const auto sql = fmt::format(R"(
+    const auto sql =
+        fmt::format(R"(
 SELECT CASE WHEN NOT pg_try_advisory_lock{} THEN (SELECT application_name FROM pg_stat_activity
  WHERE usename = current_user AND pid <> pg_backend_pid() AND starts_with(application_name, '{}')
  ORDER BY backend_start LIMIT 1) END)",
-                                 postgres::lock_arguments(cluster_.config().cluster, postgres::TurnLock::command),
-                                 postgres::command_session);
+                    postgres::lock_arguments(cluster_.config().cluster, postgres::TurnLock::command), command_session);
     for (const auto* server : cluster_.view().servers()) {
         if (server->reach != Reach::accepting) continue;
         const auto holder = cluster_.query(server->node, sql);
@@ -82,7 +82,7 @@ Result<void> CommandLock::check() {
         holder.clear();
         for (const auto* server : view.servers())
             for (const auto& session : server->sessions.value_or(std::vector<std::string>{}))
-                if (session.starts_with(postgres::command_session)) holder = session;
+                if (session.starts_with(command_session)) holder = session;
         return holder.empty();
     };
     if (auto allowed = check_preconditions(); !allowed) return allowed;

@@ -276,6 +276,9 @@ void fields(JsonFields& f, State& state) {
     f.rare("stalls", state.stalls);
     f.rare("sync_record", state.sync_record);
     f.rare("record_status", state.record_status);
+    f.rare("record_keeper", state.record_keeper);
+    f.rare("record_fails", state.record_fails);
+    f.rare("keeper_fails_age_ms", state.keeper_fails_since);
     f.rare("standby_verified", state.standby_verified);
     f.rare("restarted_for_fault", state.remedies.restart);
     f.rare("replaced_for_fault", state.remedies.failover);

@@ -274,6 +274,7 @@ void fields(JsonFields& f, Policy& policy) {
     f.rare("sync_elsewhere", policy.sync_elsewhere);
     f.period("sync_degrade_after_ms", policy.sync_degrade_after);
     f.rare("sync_adaptive", policy.sync_adaptive);
+    f.rare("in_transition", policy.is_in_transition);
     if (!f.reads()) return;
     if (policy.sync_adaptive && (policy.nodes.size() != 2 || policy.witnesses.empty()))
         throw WrongValue{"sync_adaptive", "needs two nodes and a witness"};
@@ -281,6 +282,12 @@ void fields(JsonFields& f, Policy& policy) {
     for (const auto& node : policy.nodes) check_name(seen, node.name, "nodes");
     for (const auto& copy : policy.copies) check_name(seen, copy.name, "nodes");
     for (const auto& witness : policy.witnesses) check_name(seen, witness, "voters");
+}
+
+static void fields(JsonFields& f, EtcdMember& member) {
+    f.required("host", member.host);
+    f.required("endpoint", member.is_endpoint);
+    f.required("down", member.is_down);
 }
 
 void fields(JsonFields& f, View& view) {
@@ -295,6 +302,8 @@ void fields(JsonFields& f, View& view) {
     f.optional("host", view.host);
     f.optional("operation", view.operation);
     f.rare("planned", view.planned);
+    f.rare("shared_hosts", view.placement.hosts);
+    f.rare("etcd_members", view.placement.etcd);
     if (!f.reads()) return;
     std::set<NodeName> seen;
     for (const auto& node : view.nodes) check_name(seen, node.node, "nodes");

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "failover/agent_reports.hpp"
+#include "failover/hosts.hpp"
 #include "failover/promises.hpp"
 #include "failover/sync_names.hpp"
 #include "model/agent_status.hpp"
@@ -101,6 +102,29 @@ std::string critical_voters_clause(const std::vector<LossOutlook>& losses) {
     return "writes can stop if " + joined(critical, name, " or ") + " fails";
 }
 
+std::string present_tolerance_clause(const Guarantee& guarantee, const View& view, const Policy& policy) {
+    if (guarantee.tolerated_failures == 0) return critical_voters_clause(guarantee.losses);
+    if (!failover::has_shared_host(view)) return tolerance_clause(policy, guarantee.tolerated_failures);
+    return fmt::format("any {} of {} hosts may fail", guarantee.tolerated_failures, failover::all_hosts(view).size());
+}
+
+// Nothing tells in which site a witness is.
+std::string site_clauses(const Guarantee& guarantee, const Policy& policy) {
+    std::string text;
+    for (const auto& [site, loss] : guarantee.sites)
+        text += loss.primary ? fmt::format("; site {} may fail{}", site,
+                                           policy.witnesses.empty() ? "" : " if it has no other voter")
+                             : fmt::format("; writes can stop if site {} fails", site);
+    return printable(text);
+}
+
+std::string delay_clause(const FailoverDelay& delay) {
+    return fmt::format(
+        ", of which {} because {}{}", duration(delay.added),
+        delay.cause == DelayCause::stalls ? "the primary has stalled repeatedly" : "it has answered slowly",
+        delay.until ? " (until " + format_time(*delay.until).substr(11, 8) + " UTC)" : "");
+}
+
 Json loss_json(const LossOutlook& loss) {
     return {{"lost", loss.lost.str()},
             {"primary", JsonFields::bare(loss.primary)},
@@ -115,6 +139,10 @@ Guarantee guarantee_of(const Policy& policy, int major_version) {
 
     Guarantee guarantee;
     guarantee.tolerated_failures = failover::configured_tolerance(policy);
+    // Its members may be on the nodes' hosts, which only a probe shows.
+    if (std::ranges::count(policy.witnesses, first_etcd_voter, &NodeName::str) > 0)
+        guarantee.tolerated_failures =
+            std::min(guarantee.tolerated_failures, std::max((static_cast<int>(policy.nodes.size()) - 1) / 2, 1));
     const auto loss = configured_loss_clause(policy);
     guarantee.lossless = loss == no_commit_lost;
     guarantee.text = tolerance_clause(policy, guarantee.tolerated_failures) + "; " + loss + "; ";
@@ -140,20 +168,27 @@ Guarantee guarantee_of(const Policy& policy, const View& view) {
 
     Guarantee guarantee;
     guarantee.losses = failover::all_outlooks(view, policy);
+    guarantee.sites = failover::site_outlooks(view, policy);
     guarantee.tolerated_failures = failover::present_tolerance(guarantee.losses, view, policy);
     const auto loss = present_loss_clause(*serving.front(), view, policy);
     guarantee.lossless = loss == no_commit_lost;
 
     auto& text = guarantee.text;
-    text = guarantee.tolerated_failures > 0 ? tolerance_clause(policy, guarantee.tolerated_failures)
-                                            : critical_voters_clause(guarantee.losses);
-    text += "; " + loss + "; ";
+    text = present_tolerance_clause(guarantee, view, policy) + site_clauses(guarantee, policy) + "; " + loss + "; ";
 
     const auto of_primary = failover::outlook_without(serving.front()->node, view, policy);
     if (would_promote(of_primary)) {
         const auto status = failover::word_of(*of_primary.election->winner, view, policy);
         guarantee.failover_after = failover_delay(policy, status && status->promises);
         text += of_primary.primary ? failover_clause(policy, of_primary.outage) : "commits wait after a failover";
+        guarantee.outage = of_primary.outage;
+        guarantee.delays = of_primary.delays;
+        for (const auto& delay : guarantee.delays) {
+            *guarantee.failover_after += delay.added;
+            if (guarantee.outage) text += delay_clause(delay);
+        }
+        if (failover::is_strict_without_promises(view, policy))
+            text += "; without promises, a second fault can need the operator";
     } else if (!fails_over_automatically(policy)) {
         text += "no automatic failover";
     } else {
@@ -178,6 +213,15 @@ std::string with_guarantee(std::string_view document, const Guarantee& guarantee
                          {"failover_after_ms", JsonFields::bare(guarantee.failover_after)},
                          {"text", guarantee.text}};
     for (const auto& loss : guarantee.losses) json["guarantee"]["losses"].push_back(loss_json(loss));
+    for (const auto& [site, loss] : guarantee.sites) {
+        Json entry{{"site", site}};
+        entry.update(loss_json(loss));
+        entry.erase("lost");
+        json["guarantee"]["sites"].push_back(std::move(entry));
+    }
+    for (const auto& [cause, added, until] : guarantee.delays)
+        json["guarantee"]["delays"].push_back(
+            {{"cause", name_of(cause)}, {"added_ms", added.count()}, {"until", JsonFields::bare(until)}});
     return print(json, layout);
 }
 

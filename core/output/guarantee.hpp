@@ -9,11 +9,14 @@
 namespace pgcm::output {
 
 struct Guarantee {
-    int tolerated_failures = 0;                  // voters
+    int tolerated_failures = 0;                  // hosts
     bool lossless = false;                       // no failover loses an acknowledged commit
     std::optional<milliseconds> failover_after;  // the wait for a lost primary; empty: no automatic failover
     std::string text;
     std::vector<failover::LossOutlook> losses{};
+    std::map<std::string, failover::LossOutlook> sites{};
+    std::optional<milliseconds> outage{};  // to expect without the primary
+    std::vector<FailoverDelay> delays{};   // which both times include
 };
 
 // Of the configuration, once all nodes are up.
@@ -22,7 +25,8 @@ Guarantee guarantee_of(const Policy& policy, int major_version);
 Guarantee guarantee_of(const Policy& policy, const View& view);
 
 std::string guarantee_text(const Guarantee& guarantee, const Style& style);
-// That JSON object with the field guarantee: {tolerated_failures, lossless, failover_after_ms, text, losses}.
+// That JSON object with the field guarantee: {tolerated_failures, lossless, failover_after_ms, text, losses, sites,
+// delays}.
 std::string with_guarantee(std::string_view document, const Guarantee& guarantee, Layout layout);
 
 // For `pgcm elect --without`. The document is pgcm.election/1 with the field loss.

@@ -240,6 +240,21 @@ void put_guarantee(Writer& out, const Guarantee& guarantee) {
     out.gauge("pgcm_tolerated_failures", "Voters that may fail now without stopping writes.",
               guarantee.tolerated_failures);
     out.gauge("pgcm_lossless", "1 while a failover would lose no acknowledged commit.", int{guarantee.lossless});
+    if (guarantee.outage)
+        out.gauge("pgcm_expected_failover_seconds", "How long writes would stop without the primary.",
+                  seconds(*guarantee.outage));
+    for (const auto& [cause, added, until] : guarantee.delays) {
+        out.begin("pgcm_failover_delay_seconds", "gauge",
+                  "How much longer than configured a silent primary is waited for.");
+        out.sample(seconds(added), {{"cause", name_of(cause)}});
+        if (!until) continue;
+        out.begin("pgcm_failover_delay_end_timestamp_seconds", "gauge", "When that ends, unless its cause recurs.");
+        out.sample(until->time_since_epoch() / 1s, {{"cause", name_of(cause)}});
+    }
+    for (const auto& [site, loss] : guarantee.sites) {
+        out.begin("pgcm_site_may_fail", "gauge", "1 for a site without which writes would resume.");
+        out.sample(int{loss.primary.has_value()}, {{"site", site}});
+    }
 }
 
 void put_agent(Writer& out, const Figures& figures) {

@@ -233,8 +233,8 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::continues_alone, "{node|the primary} commits without its standby, which cannot be elected meanwhile"},
     {Rule::sync_record_changes, "the sync record on {node|the third voter} changes[ to {to}]"},
     {Rule::sync_record_missing,
-     "the third voter has no verified record that {node|the standby} is in sync; the primary's agent writes one while "
-     "that standby streams"},
+     "the third voter has no verified record that {node|the standby} is in sync[, or {message}]; the primary's agent "
+     "writes one while that standby streams"},
     {Rule::out_of_sync,
      "{node|the standby} is recorded as out of sync; promoting it would lose the commits that {primary|the primary} "
      "has acknowledged alone[ since {since}]"},
@@ -357,7 +357,7 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::logical_slots_missing,
      "the logical slots of {node|the primary}[, {slots},] do not exist on {standbys|its standbys}, so their "
      "subscribers stop after a failover; recreate them on the new primary then, and drop the old ones, which retain "
-     "WAL"},
+     "WAL[. The copies of {unready} are not usable yet: let their subscribers run, and see the standbys' logs]"},
     {AlertCode::agent_missing,
      "the agent of {node|a node} is not running or not responding, so that node takes no part in a failover; run "
      "`systemctl restart pgcm-watch` there"},
@@ -400,7 +400,8 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "{node|a node} has archived no WAL[ for {since_ms}] although some is ready, so pg_wal grows and backups are "
      "incomplete; see its server log for the error of archive_command"},
     {AlertCode::agent_cannot_connect,
-     "the agent of {node|a node} is not connected to {server|a voter}, which a failover may need; run `pgcm probe` "
+     "the agent of {node|a node} is not connected to {server|a voter}, or gets no new login there, which a failover "
+     "may need; run `pgcm probe` "
      "on the agent's host for the cause"},
     {AlertCode::replication_refused,
      "{node|a node} could not stream from another node after a failover[: {message}]; run `pgcm config check` there"},
@@ -450,6 +451,9 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::old_data_kept,
      "{node|a node} was cloned, but the primary may be the damaged node[: the old data is in {message}]; run "
      "pg_amcheck, then delete that directory"},
+    {AlertCode::change_unfinished,
+     "a change of the membership or the configuration was interrupted, and its rules may block commits or a failover; "
+     "repeat that command, or undo it with any other change"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({

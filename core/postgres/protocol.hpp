@@ -33,8 +33,6 @@ std::string lock_arguments(std::string_view cluster, TurnLock lock);
 // Values of application_name.
 // A worker of a planned operation, on the primary.
 inline constexpr std::string_view worker_session = "pgcm-operation";
-// Begins that of the holder of TurnLock::command. The rest describes the command.
-inline constexpr std::string_view command_session = "pgcm-lock/";
 // The coordinator of an upgrade, on its own server: the other nodes may follow that.
 inline constexpr std::string_view serving_session = "pgcm-upgrade-serving";
 // The same, on the keeper's server: that node is to start its old copy.

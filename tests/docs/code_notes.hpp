@@ -68,7 +68,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::disk_full,
      {"warning or critical",
       "Less than 1 GiB and less than 5 % is free for the data or pg_wal. Critical below 16 MiB."}},
-    {AlertCode::logical_slots_missing, {"notice", "Needs --inventory."}},
+    {AlertCode::logical_slots_missing, {"warning or notice", "Needs --inventory."}},
     {AlertCode::agent_missing,
      {"warning",
       "Silent for 10 s, or for 3 * (scan_period + probe_timeout) if that is longer. Not raised in a cluster "
@@ -113,6 +113,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::libraries_differ, {"critical or warning", ""}},
     {AlertCode::hba_restored, {"notice", "For 24 hours."}},
     {AlertCode::old_data_kept, {"warning or notice", ""}},
+    {AlertCode::change_unfinished, {"warning", ""}},
     {AlertCode::archive_gap, {"warning", "Until the WAL is in the archive, or a later base backup has ended."}},
     {AlertCode::backup_failed, {"warning", "The repository is away or lacks WAL, or the last backup failed."}},
 };

@@ -17,7 +17,7 @@ class Rebuild(WithWitness):
         command = self.primary.launch(self.primary.pgcm(None, "rebuild", self.standby.name, "--yes"))
         self.addCleanup(command.wait)
         self.addCleanup(command.kill)
-        until("it copies", lambda: self.primary.sql("SELECT FROM pg_stat_replication WHERE state = 'backup'"))
+        until("it copies", lambda: self.primary.value("SELECT count(*) FROM pg_stat_progress_basebackup"))
         self.writer.wait_rows(20, self.primary)
         self.pgcm("elect", "--without", self.primary.name).expect(0)
 

@@ -45,7 +45,10 @@ void Agent::probe(std::size_t target) {
     const auto asked = now();
     const int to = static_cast<int>(target);
     const auto seen = std::make_shared<Observation>();
-    auto remark = failover::with_failed_logins(failover::with_protocol_version(failover_->remark()), view_);
+    std::set<NodeName> rejecting;  // as monitor/login_check.cpp finds
+    for (const int voter : voters_)
+        if (voter != node_ && !world_.admits(voter, node_)) rejecting.insert(node_name(voter));
+    auto remark = failover::with_failed_logins(failover::with_protocol_version(failover_->remark()), view_, rejecting);
     if (!failover_->failures().empty())
         remark = failover::with_host_alerts(remark, {{AlertCode::operation_failed, Severity::warning, {}, {}}}, view_);
     if (world_.server(node_).has_other_libc)

@@ -47,6 +47,8 @@ void World::check_guarantee() {
     note("as the guarantee allows, " + name_of_host(lost) + " dies");
     for (int voter = 0; voter < count(); ++voter) {
         if (host_of(setting, voter) != host_of(setting, lost)) continue;
+        // After a power cut its sessions stay, with their last status message.
+        for (int other = 0; scenario.seed % 2 == 1 && other < count(); ++other) cut(voter, other, 1h);
         host(voter).abandoned = Abandoned::dead;
         host(voter).lost = true;
         crash_host(voter, 0ms);

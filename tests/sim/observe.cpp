@@ -124,6 +124,8 @@ View look_around(World& world, int node, const Members& members) {
     view.taken_at = date_of(world, node);
     view.host.emplace().network = Network::up;
     view.host->resumed = world.host(node).resumed;
+    if (const auto& host = world.setting.hosts_witness; !host.empty())
+        view.placement.hosts[node_name(world.nodes()).str()] = host;
     for (int i = 0; i < world.count(); ++i) {
         if (!members.has(i)) continue;
         auto& server = world.server(i);

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "agent.hpp"
+#include "failover/sync_record.hpp"
 #include "observe.hpp"
 
 namespace pgcm::sim {
@@ -23,7 +24,7 @@ void Agent::exchange_record(const failover::RecordRequest& request) {
         *shown = server.sync_record;
         return Came::answer;
     };
-    call(number_of(failover_->policy().witnesses.front()), exchange, [this, shown](Came came) {
+    call(number_of(request.keeper), exchange, [this, shown](Came came) {
         learn(failover::RecordReplied{came == Came::answer ? std::optional{*shown} : std::nullopt});
     });
 }
@@ -65,7 +66,10 @@ std::optional<milliseconds> World::commit_wait(int node) const {
 }
 
 std::optional<SyncRecord> World::sync_record() const {
-    return parse_sync_record(server(newest_members().witnesses.front() - 'a').sync_record, all_nodes(setting));
+    const int node = host(0).lost || host(0).abandoned ? 1 : 0;
+    const auto policy = policy_of(setting, node, newest_members());
+    const auto& keeper = failover::keeper_of(agents[static_cast<std::size_t>(node)]->disk.state, policy);
+    return parse_sync_record(server(keeper.str()[0] - 'a').sync_record, all_nodes(setting));
 }
 
 // One node is gone for good, and the other one is recorded as out of sync or cannot trust the record.

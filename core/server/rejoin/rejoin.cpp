@@ -4,7 +4,6 @@
 
 #include <boost/asio/this_coro.hpp>
 
-#include "failover/repair.hpp"
 #include "postgres/role_settings.hpp"
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/retry.hpp"

@@ -271,6 +271,16 @@ TEST_F(DataDirectoryTest, SwapsACloneIn) {
     EXPECT_EQ(get(in("PG_VERSION")), "newer\n");
 }
 
+TEST_F(DataDirectoryTest, KeepsTheOldCopyAfterAKillBehindTheSwap) {
+    for (const bool keeps_old : {true, false}) {
+        make_clone("new\n");
+        ASSERT_TRUE(accept_clone(place));
+        ASSERT_TRUE(swap_in(place, "20260101T000000Z", keeps_old));
+        EXPECT_EQ(discard_old(place, false), keeps_old ? 0 : 1);
+        EXPECT_EQ(get(beside(".pgcm-suspect/PG_VERSION")), "15\n");
+    }
+}
+
 TEST_F(DataDirectoryTest, WhereNoneIsInSightNothingOldIs) {
     place.data_dir = beside("/nowhere/data");
     EXPECT_EQ(discard_old(place, false), 0);
