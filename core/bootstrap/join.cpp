@@ -80,7 +80,7 @@ class Join {
         else
             become_member();
         auto done = steps_->finish();
-        if (done && !request_.dry_run && !under_patroni_) done->guarantee = guarantee();
+        if (done && is_complete_) done->guarantee = guarantee();
         return done;
     }
 
@@ -141,7 +141,11 @@ class Join {
         steps.step("logins", "test the logins of pgcm and replicator", [&] {
             return server::with_detail(test_local_logins(server_, *config_.find(*config_.local), address_), "");
         });
-        steps.step("join", "add this node to the membership", [&] { return as_agent({"join"}); });
+        steps.step("join", "add this node to the membership", [&] {
+            auto left_to_do = as_agent({"join"});
+            is_complete_ = left_to_do && left_to_do->empty();
+            return left_to_do;
+        });
         steps.start_agent();
         steps.step("member_logins", "test the logins on the other members", [&] { return test_members(); });
     }
@@ -453,7 +457,8 @@ class Join {
         pgcm.on_line = [&](std::string_view line) {
             const auto step = output::read_step(line);
             if (step && request_.progress && step->state == StepState::running) request_.progress(*step);
-            if (step && step->name == commands::pooler_files_step) left_to_do = step->detail;
+            if (step && (step->name == commands::pooler_files_step || step->name == commands::lost_standby_step))
+                left_to_do += (left_to_do.empty() ? "" : "; ") + step->detail;
             if (auto error = output::read_error(line)) wrong = std::move(error);
         };
         const auto ended = wait_for(pgcm);
@@ -493,6 +498,7 @@ class Join {
     node::HbaBlock hba_block_;
     bool is_standby_ = false;  // of this cluster already
     bool under_patroni_ = false;
+    bool is_complete_ = false;        // it has joined, and the guarantee needs nothing else
     bool has_default_files_ = false;  // which need no backup
     std::optional<HostSteps> steps_;
 };

@@ -89,6 +89,8 @@ struct MembersRequest {
 // and returns when all agents in reach work by the new list. Can be called again after an interruption. Error: refused,
 // with the rule that speaks against it; timeout, when the present list is not known to enough nodes.
 Result<CommandResult> change_members(config::Config config, const MembersRequest& request);
+// A skipped step of a join: what is left to do about a standby that is down.
+inline constexpr std::string_view lost_standby_step = "lost_standby";
 
 struct RebuildOptions {
     NodeName node;

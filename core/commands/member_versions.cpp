@@ -20,8 +20,10 @@ Result<config::Config> configuration_with(const config::Config& host, config::Me
 }
 
 config::Config intended_configuration(config::Config config, const std::optional<Transition>& unfinished) {
-    for (auto& node : config.nodes)
+    for (auto& node : config.nodes) {
         if (unfinished && std::ranges::count(unfinished->asynchronous, node.name) > 0) node.synchronous = true;
+        if (unfinished && std::ranges::count(unfinished->unpromotable, node.name) > 0) node.nofailover = false;
+    }
     return config;
 }
 
@@ -49,8 +51,10 @@ Result<config::Config> requested_configuration(config::Config config, const Memb
 }
 
 Result<config::Membership> membership_version(config::Config config, std::optional<Transition> transition) {
-    for (auto& node : config.nodes)
+    for (auto& node : config.nodes) {
         if (transition && std::ranges::count(transition->asynchronous, node.name) > 0) node.synchronous = false;
+        if (transition && std::ranges::count(transition->unpromotable, node.name) > 0) node.nofailover = true;
+    }
 
     auto members = config::members_of(config, {});
     if (members) members->transition = std::move(transition);

@@ -115,10 +115,37 @@ class MembersCommand {
     Outcome make_requested_change(bool is_planned) {
         auto done = is_planned ? Result<void>{} : plan_request();
         const bool drops_etcd = config_.lease.etcd.votes > 0 && target_.lease.etcd.votes == 0;
+        const auto before = stored_.edition;
         if (done) done = co_await run_steps();
+        if (!done && stored_.edition != before) {
+            const auto undone = co_await undo();
+            if (undone) done.error().what += "; the change was undone";
+        }
+        if (done && failover::replaces_standby(planned_)) note_lost_standby();
         // An etcd that is lost for good must not keep the cluster from leaving it.
         if (done && drops_etcd) (void)co_await etcd::release_name(original_, stored_.edition);
         co_return done;
+    }
+
+    // An intermediate version may block commits. Once the voters have changed, the way forward is the shorter one.
+    Outcome undo() {
+        const bool has_same_voters = config_.policy.voter_names() == original_.policy.voter_names();
+        if (!stored_.transition || !has_same_voters) co_return fail("there is nothing to undo");
+
+        auto original = requested_configuration(original_, {});
+        if (!original) co_return fail(original.error());
+        if (auto planned = plan(std::move(*original)); !planned) co_return planned;
+        if (auto why = failover::against_request(planned_, answer_.view); !why.empty()) co_return fail(std::move(why));
+        co_return co_await run_as_one_step("undo", "restore the previous membership");
+    }
+
+    void note_lost_standby() {
+        const auto& nodes = planned_.current.nodes;
+        const auto& lost = (nodes.front().name == planned_.primary ? nodes.back() : nodes.front()).name.str();
+        const auto& step = answer_.report.steps.emplace_back(server::step_of(
+            std::string{lost_standby_step}, "remove " + lost, StepState::skipped,
+            fmt::format("no node may fail while {0} is down; if it is lost for good, run: pgcm remove {0}", lost)));
+        if (request_.progress) request_.progress(step);
     }
 
     Outcome change_etcd_votes(int votes) {
@@ -127,16 +154,19 @@ class MembersCommand {
         auto done = plan(std::move(*target));
         if (!done) co_return done;
 
+        std::string what = fmt::format("give etcd {} of {} votes", target_.lease.etcd.votes, target_.policy.voters());
+        co_return co_await run_as_one_step("etcd_votes", std::move(what));
+    }
+
+    Outcome run_as_one_step(std::string name, std::string what) {
         planned_.drops_slot = false;
         change_.emplace(planned_);
         auto& primary = primary_connection();
-        done = co_await lock_membership(primary, config_.cluster);
+        auto done = co_await lock_membership(primary, config_.cluster);
         const auto work = [&]() -> Outcome {
             while (done && !change_->is_done()) done = co_await run_machine(primary);
             co_return done;
         };
-        std::string what = fmt::format("give etcd {} of {} votes", target_.lease.etcd.votes, target_.policy.voters());
-        std::string name = "etcd_votes";
         co_return co_await server::run_step(answer_.report, request_.progress, name, what, work);
     }
 
@@ -254,6 +284,8 @@ class MembersCommand {
                     .drops_slot = request_.removes && !config_.server.slot.empty(),
                     .timeout = config_.command_timeout,
                     .tests_logins = has_new_witness() || has_new_etcd()};
+        planned_.lacks_standby =
+            !failover::against_replication(*serving.front(), planned_.current, Lsn{}, answer_.view).empty();
         const bool has_tags = std::ranges::any_of(target_.nodes, [](const auto& node) { return !node.tags.empty(); });
         if (has_tags) planned_.needs_upgraded_agents = true;
         if (needs_adaptive_protocol(target_)) planned_.least_protocol = failover::protocol_with_adaptive;

@@ -44,13 +44,18 @@ NodeName read_member_name(const nlohmann::json& name) {
 }
 
 nlohmann::json transition_json(const Transition& transition) {
-    auto asynchronous = nlohmann::json::array();
-    for (const auto& name : transition.asynchronous) asynchronous.push_back(name.str());
-    return {{"primary", transition.primary.str()},
-            {"on_primary", sync_rules_json(transition.on_primary)},
-            {"on_standbys", sync_rules_json(transition.on_standbys)},
-            {"standby_ttl_ms", transition.standby_ttl.count()},
-            {"asynchronous", asynchronous}};
+    const auto list = [](const std::vector<NodeName>& names) {
+        auto texts = nlohmann::json::array();
+        for (const auto& name : names) texts.push_back(name.str());
+        return texts;
+    };
+    nlohmann::json json{{"primary", transition.primary.str()},
+                        {"on_primary", sync_rules_json(transition.on_primary)},
+                        {"on_standbys", sync_rules_json(transition.on_standbys)},
+                        {"standby_ttl_ms", transition.standby_ttl.count()},
+                        {"asynchronous", list(transition.asynchronous)}};
+    if (!transition.unpromotable.empty()) json["unpromotable"] = list(transition.unpromotable);
+    return json;
 }
 
 Transition read_transition(const nlohmann::json& value) {
@@ -58,6 +63,8 @@ Transition read_transition(const nlohmann::json& value) {
                           read_sync_rules(value.at("on_standbys")),
                           milliseconds{value.at("standby_ttl_ms").get<std::int64_t>()}};
     for (const auto& name : value.at("asynchronous")) transition.asynchronous.push_back(read_member_name(name));
+    for (const auto& name : value.value("unpromotable", nlohmann::json::array()))
+        transition.unpromotable.push_back(read_member_name(name));
     return transition;
 }
 

@@ -27,9 +27,11 @@ struct Transition {
     SyncRules on_standbys;
     milliseconds standby_ttl{0};           // the minimum lease.ttl of the other nodes
     std::vector<NodeName> asynchronous{};  // have synchronous = false in this version only
+    std::vector<NodeName>
+        unpromotable{};  // likewise nofailover = true: they may lack commits that the primary made alone
     bool operator==(const Transition&) const = default;
 
-    // `asynchronous` is part of the node sections, so that earlier releases read it.
+    // Both lists are part of the node sections, so that earlier releases read them.
     void apply_to(Policy& policy) const {
         const bool is_primary = policy.local == primary;
         const auto& sync = is_primary ? on_primary : on_standbys;

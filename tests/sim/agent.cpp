@@ -29,6 +29,8 @@ Policy policy_of(const Setting& s, int local, const Members& members) {
         policy.nodes.push_back(
             {node_name(i), 100, s.is_unpromotable(i), {{node_name(i).str(), 5432}}, Setting::has(members.counted, i)});
         if (Setting::has(s.maintenance, i)) policy.nodes.back().maintenance = "paused";
+        if (members.transition && std::ranges::count(members.transition->unpromotable, node_name(i)) > 0)
+            policy.nodes.back().nofailover = true;
     }
     policy.members = members.edition;
     for (int i = s.nodes; i < s.nodes + s.witnesses; ++i)

@@ -5,6 +5,7 @@
 
 #include "agent.hpp"
 #include "failover/membership/change.hpp"
+#include "failover/membership/change_checks.hpp"
 #include "failover/membership/etcd_vote_change.hpp"
 #include "observe.hpp"
 
@@ -220,6 +221,9 @@ void World::begin_change(const Changing& change) {
     const int node = c.host;
     const bool changes_voters = fault.kind == FaultKind::change_members;
     const bool adds_witness = c.of_witness && c.adds && !c.etcd_votes;
+    const auto view = look_around(*this, node, c.list);
+    const bool lacks_standby =
+        !failover::against_replication(*view.find(node_name(c.primary)), c.policy(*this), Lsn{}, view).empty();
 
     c.machine.emplace(failover::ChangeRequest{.current = c.policy(*this),
                                               .target = policy_of(setting, node, c.target),
@@ -228,7 +232,8 @@ void World::begin_change(const Changing& change) {
                                               .needs_upgraded_agents = !changes_voters || adds_witness,
                                               .drops_slot = changes_voters && !c.of_witness && !c.adds,
                                               .timeout = patience,
-                                              .tests_logins = c.etcd_votes ? std::optional{false} : std::nullopt});
+                                              .tests_logins = c.etcd_votes ? std::optional{false} : std::nullopt,
+                                              .lacks_standby = lacks_standby});
     note("by hand " + name_of_host(node) +
          (changes_voters ? (c.adds ? " adds " : " removes ") + name_of_host(c.node)
                          : " changes " + std::string{name_of(static_cast<RuleChange>(fault.other))}));

@@ -49,12 +49,26 @@ MembershipChange::Instruction MembershipChange::advance(View view, const Policy&
     if (serving.front()->node != request_.primary)
         return Error{ErrorCode::failed, "the primary changed during the membership change", "run this command again"};
 
+    if (auto error = check_standby(view, policy)) return *error;
+
     const auto& step = steps_[step_];
     if (step.stores && !step_has_acted_) return store_when_safe(view, policy);
     if (step.kind == ChangeStepKind::test_witness) return await_logins(view, policy);
     if (step.kind == ChangeStepKind::adopt) return await_adoption(view, policy);
     if (step.kind == ChangeStepKind::drop_slot && !std::exchange(step_has_acted_, true)) return DropSlot{};
     return await_commits(view, policy);
+}
+
+// This change makes commits wait for a standby that the primary would otherwise give up, so it ends without that one.
+std::optional<Error> MembershipChange::check_standby(const View& view, const Policy& policy) {
+    const bool has_stored = step_ > 0 || step_has_acted_;
+    const bool holds_commits =
+        has_stored && transition_ && transition_->on_primary.adaptive && transition_->on_primary.never_degrades;
+    const auto why = holds_commits ? against_replication(*view.find(request_.primary), policy, Lsn{}, view) : "";
+    standby_lost_at_ = why.empty() ? std::nullopt : std::optional{standby_lost_at_.value_or(view.at)};
+    if (view.at < standby_lost_at_.value_or(view.at) + policy.scan_period) return std::nullopt;
+    return Error{ErrorCode::timeout, "the standby was lost during the change: " + why,
+                 "check `pgcm status`, then retry"};
 }
 
 MembershipChange::Instruction MembershipChange::store_when_safe(const View& view, const Policy& policy) {
@@ -138,7 +152,7 @@ MembershipChange::Instruction MembershipChange::await_commits(const View& view, 
     }
     if (!waiting_.commits_end) return wait_for("the WAL position of the primary is unknown", view.at);
 
-    const auto why = against_replication(primary, policy, *waiting_.commits_end);
+    const auto why = against_replication(primary, policy, *waiting_.commits_end, view);
     return why.empty() ? finish_step() : wait_for(why, view.at);
 }
 

@@ -54,6 +54,7 @@ class MembershipChange {
         bool has_commit_waited = false;
     };
 
+    std::optional<Error> check_standby(const View& view, const Policy& policy);
     Instruction store_when_safe(const View& view, const Policy& policy);
     Instruction await_logins(const View& view, const Policy& policy);
     Instruction await_adoption(const View& view, const Policy& policy);
@@ -75,6 +76,7 @@ class MembershipChange {
     std::map<NodeName, Edition> recorded_;  // on the witnesses
     std::vector<NodeName> logins_;
     std::optional<Error> failure_;
+    std::optional<BootTime> standby_lost_at_;
 };
 
 }  // namespace pgcm::failover

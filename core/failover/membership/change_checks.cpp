@@ -48,11 +48,7 @@ std::string against_adaptive(const ChangeRequest& request, const View& view) {
     const auto version = view.find(request.primary)->server_version.value_or(first_version_with_promises);
     if (request.target.sync_adaptive && version < first_version_with_promises)
         return "adaptive durability needs PostgreSQL 13 or later";
-
-    // A node that joins is not synchronous before the old standby has caught up.
-    const bool gains_node = request.current.sync_adaptive && request.target.nodes.size() > request.current.nodes.size();
-    const auto why = gains_node ? against_replication(*view.find(request.primary), request.current, Lsn{}) : "";
-    return why.empty() ? "" : why + "; if that standby is lost for good, run `pgcm remove` first";
+    return {};
 }
 
 std::string absent_agent(const Observation& primary, const std::vector<NodePolicy>& nodes) {
@@ -71,7 +67,7 @@ std::string against_request(const ChangeRequest& request, const View& view) {
     std::vector<std::string> obstacles{too_few_voters(target, view), against_ending_strict(request, view),
                                        against_adaptive(request, view)};
     if (tightens_commits(request)) {
-        auto& why = obstacles.emplace_back(against_replication(primary, target, Lsn{}));
+        auto& why = obstacles.emplace_back(against_replication(primary, target, Lsn{}, view));
         if (!why.empty() && request.current.sync_mode == SyncMode::off)
             why += "; to give standbys their node names, first run `pgcm config set sync.mode=quorum`";
     }
@@ -121,9 +117,12 @@ std::string against_sync_names(const Observation& primary, const Policy& policy)
     return fmt::format("synchronous_standby_names on {} is still '{}'", primary.node.str(), text);
 }
 
-std::string against_replication(const Observation& primary, const Policy& policy, Lsn position) {
+std::string against_replication(const Observation& primary, const Policy& policy, Lsn position, const View& view) {
     const auto replicas = primary.replicas.value_or(std::vector<Replica>{});
     const auto ready = std::ranges::count_if(synchronous_candidates(policy, primary.node), [&](const NodeName& name) {
+        // The primary lists a lost standby until wal_sender_timeout. One that joins is not in the view.
+        if (const auto* standby = view.find(name); standby != nullptr && standby->reach != Reach::accepting)
+            return false;
         return std::ranges::any_of(replicas, [&](const Replica& replica) {
             return replica.application_name == application_name(name) && replica.state == "streaming" &&
                    replica.flushed >= position;

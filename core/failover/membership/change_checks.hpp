@@ -19,6 +19,6 @@ std::string against_primary_rules(const Observation& primary, Edition edition);
 // The primary's synchronous_standby_names promise less than the policy.
 std::string against_sync_names(const Observation& primary, const Policy& policy);
 // Too few synchronous standbys have flushed the primary's WAL up to that position.
-std::string against_replication(const Observation& primary, const Policy& policy, Lsn position);
+std::string against_replication(const Observation& primary, const Policy& policy, Lsn position, const View& view);
 
 }  // namespace pgcm::failover

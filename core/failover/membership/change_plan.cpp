@@ -49,9 +49,13 @@ class ChangePlanner {
     std::vector<ChangeStep> plan() {
         if (needs_login_test(request_))
             steps_.push_back({ChangeStepKind::test_witness, MembersVersion{.proposes_witness = true}});
-        stop_committing_alone();
-        prepare();
-        introduce_standbys();
+        if (replaces_standby(request_)) {
+            suspend_failover();
+        } else {
+            stop_committing_alone();
+            prepare();
+            introduce_standbys();
+        }
         switch_primary_first();
         store_target(std::nullopt, false);
         steps_.push_back({.kind = ChangeStepKind::adopt, .awaits_commits = tightens_commits(request_)});
@@ -79,6 +83,17 @@ class ChangePlanner {
         steps_.push_back({ChangeStepKind::prepare, MembersVersion{MembersVersion::Base::current, rules}, false, true});
         rules_.on_standbys.adaptive = rules_.on_standbys.never_degrades = false;
         rules_.on_primary = rules_.on_standbys;
+    }
+
+    // Commits must not wait for the lost standby. Instead, no other node is elected until a standby has them all.
+    void suspend_failover() {
+        rules_.on_primary = rules_.on_standbys = SyncRules::of(current_);
+        for (const auto& node : target_.nodes)
+            if (!node.nofailover && std::ranges::count(rules_.unpromotable, node.name) == 0)
+                rules_.unpromotable.push_back(node.name);
+        std::erase(rules_.unpromotable, request_.primary);
+        steps_.push_back({ChangeStepKind::prepare, MembersVersion{MembersVersion::Base::current, rules_}});
+        next_awaits_old_votes_ = true;
     }
 
     // What a majority must know before any agent uses the target.
@@ -119,11 +134,14 @@ class ChangePlanner {
     void switch_primary_first() {
         const bool raises_guarantee = standbys_after_ > standbys_before_;
         const bool shortens_lease = uses_lease() && target_.lease_ttl < rules_.standby_ttl;
-        if (!raises_guarantee && !shortens_lease) return;
+        const bool resumes_failover = standbys_after_ > 0 && !target_.sync_adaptive &&
+                                      (replaces_standby(request_) || !rules_.unpromotable.empty());
+        if (!raises_guarantee && !shortens_lease && !resumes_failover) return;
 
         const auto wanted = SyncRules::of(target_);
         const auto on_standbys = raises_guarantee ? rules_.on_standbys : wanted;
-        store_target(Transition{request_.primary, wanted, on_standbys, rules_.standby_ttl}, raises_guarantee);
+        store_target(Transition{request_.primary, wanted, on_standbys, rules_.standby_ttl, {}, rules_.unpromotable},
+                     raises_guarantee || resumes_failover);
         next_kind_ = ChangeStepKind::activate;
         next_awaits_old_votes_ = shortens_lease;
     }
@@ -157,6 +175,11 @@ std::vector<ChangeStep> plan_change(const ChangeRequest& request) {
 
 bool needs_login_test(const ChangeRequest& request) {
     return request.tests_logins.value_or(!names_without(request.target.witnesses, request.current.witnesses).empty());
+}
+
+bool replaces_standby(const ChangeRequest& request) {
+    const bool gains_node = request.target.nodes.size() > request.current.nodes.size();
+    return request.lacks_standby && gains_node && request.current.sync_adaptive && becomes_strict(request);
 }
 
 int guaranteed_standbys(const SyncRules& sync) {

@@ -18,6 +18,7 @@ struct ChangeRequest {
     // Whether each agent first tests its login on a witness. Empty: if the target has a new one.
     std::optional<bool> tests_logins{};
     int least_protocol = protocol_with_cluster_keys;  // of the upgraded agents
+    bool lacks_standby = false;  // no synchronous standby of `current` streams as the change begins
 };
 
 // A membership version to store.
@@ -47,6 +48,8 @@ struct ChangeStep {
 std::vector<ChangeStep> plan_change(const ChangeRequest& request);
 
 bool needs_login_test(const ChangeRequest& request);
+// A third node joins an adaptive primary that is alone.
+bool replaces_standby(const ChangeRequest& request);
 // How many standbys have each acknowledged commit, as elections assume; 0 without sync.strict.
 int guaranteed_standbys(const SyncRules& sync);
 // The standbys that commits on that primary may wait for.

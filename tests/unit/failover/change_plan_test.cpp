@@ -201,12 +201,12 @@ TEST(MembersChecks, count_only_standbys_that_commits_may_wait_for) {
     primary.synchronous_standby_names = "FIRST 2 (B, c)";
     EXPECT_EQ(against_sync_names(primary, policy), "");
 
-    EXPECT_EQ(against_replication(primary, policy, Lsn{100}), "");
-    EXPECT_NE(against_replication(primary, policy, Lsn{101}), "");
+    EXPECT_EQ(against_replication(primary, policy, Lsn{100}, {}), "");
+    EXPECT_NE(against_replication(primary, policy, Lsn{101}, {}), "");
     primary.replicas->back().state = "catchup";
-    EXPECT_NE(against_replication(primary, policy, Lsn{100}), "");
+    EXPECT_NE(against_replication(primary, policy, Lsn{100}, {}), "");
     policy.nodes[2].synchronous = false;
-    EXPECT_EQ(against_replication(primary, policy, Lsn{100}), "");
+    EXPECT_EQ(against_replication(primary, policy, Lsn{100}, {}), "");
 }
 
 TEST(MembersInitialLease, lasts_a_ttl_from_the_last_probe_without_the_new_version) {
