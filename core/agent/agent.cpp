@@ -9,6 +9,7 @@
 #include "failover/alerts.hpp"
 #include "failover/contact.hpp"
 #include "failover/decide.hpp"
+#include "failover/manual_checks.hpp"
 #include "failover/membership/change_checks.hpp"
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
@@ -78,6 +79,9 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
                                    [this](const NodeName& to) { learn(failover::HandsOver{to}); },
                                    [this] { return failover_.hands_over(); },
                                    {}};
+        action_executor_->lease.needed_agents = [this](const View& view, const NodeName& to) {
+            return failover::agents_for_switchover(view, failover_.state(), config_.policy, to);
+        };
         action_executor_->lease.cascading = [this](const View& view) {
             return failover::cascading_standbys(*view.local_node(), view, failover_.state(), config_.policy);
         };

@@ -65,10 +65,12 @@ void LeaseExecutor::carry_out(const failover::Output& output) {
     if (output.turn) feed(failover_.state().serving_since.has_value());
     if (output.lease_file) write(*output.lease_file);
     for (const auto& [voter, ask] : output.ask) voters_.ask(voter, ask);
-    if (output.record && is_skipped(output, dry_run_))
+    if (output.record && is_skipped(output, dry_run_)) {
+        record_trouble_.clear();
         asio::post(io_, [this] { tell_(failover::RecordReplied{}); });
-    else if (output.record)
+    } else if (output.record) {
         exchange(*output.record);
+    }
     for (const auto& node : output.check_death)
         voters_.check_death(node, [this, node](BootTime asked, bool dead) {
             tell_(failover::DeathChecked{node, asked, dead});

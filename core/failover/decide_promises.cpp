@@ -211,19 +211,28 @@ bool may_ask_now(DecisionContext& context, const Election& election, BootTime lo
     return false;
 }
 
-// Two that ask in turn would take the promises from each other for ever: who was outbid gives the other one time.
+// The term that this node asks for, or is about to publish. 0: it is no candidate.
+Term term_asked_by(const NodeName& node, const Word& word) {
+    if (word.promise) return word.promise->to == node ? word.promise->term : 0;
+    return word.misses ? word.above : 0;
+}
+
+// Two that ask in turn would take the promises from each other for ever: who was outbid gives the other one time. Of
+// two with the same term, the later one in the membership is outbid.
 bool was_outbid(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    const auto outbids = [&](const Observation& node) {
-        const auto word =
-            node.node == context.local.node ? std::nullopt : word_of(node.node, context.view, context.policy);
-        return word && word->promise && word->promise->to == node.node && word->promise->term > context.state.asked;
-    };
-    const auto place = place_of(local.node, policy) + 1;
-    const auto until = state.asked_at.value_or(BootTime{}) + place * time_per_rank(policy);
-    if (view.at >= until || std::ranges::none_of(view.nodes, outbids)) return false;
-    context.wait(Rule::rank_waits, until, {{"rank", place}});
-    return true;
+    const auto place = place_of(local.node, policy);
+    for (const auto& node : view.nodes) {
+        const auto term = term_asked_by(node.node, word_of(node.node, view, policy).value_or(Word{}));
+        const bool outbids = std::pair{term, place} > std::pair{state.asked, place_of(node.node, policy)};
+        const auto until =
+            state.asked_at.value_or(BootTime{}) + (place + 1) * time_per_rank(policy) + 6 * round_trip_to(&node);
+        if (!outbids || view.at >= until) continue;
+
+        context.wait(Rule::rank_waits, until, {{"rank", place + 1}});
+        return true;
+    }
+    return false;
 }
 
 // A candidate with more WAL would not promise to this one, and gets no promise while nobody can connect to it. Over a
@@ -320,6 +329,16 @@ bool refuses_older_primary(const DecisionContext& context) {
            });
 }
 
+// An action that comes between a candidate's request and its promotion.
+bool prepares_promotion(const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (!serving.empty()) return false;
+
+    const bool asks = state.asked_at >= state.no_primary_since && state.asked > bound_by(state) && state.promises_kept;
+    const auto runs = [&](ActionKind kind) { return context.state.operation == name_of(kind); };
+    return runs(ActionKind::adopt) || (asks && (runs(ActionKind::detach) || runs(ActionKind::set_sync_names)));
+}
+
 void give_promise(DecisionContext& context, const Promise& promise) {
     context.say(Rule::promises_to_candidate, promise.to, {{"term", std::int64_t{promise.term}}});
     context.decision.promises = promise;
@@ -388,8 +407,7 @@ void say_word(DecisionContext& context) {
     const auto reached = vouched_for(context);
     const bool is_promoted = state.operation == name_of(ActionKind::promote);
     // Others would ask in the place of a candidate that falls silent.
-    const bool adopts = serving.empty() && state.operation == name_of(ActionKind::adopt);
-    if (reached && (is_promoted || adopts)) {
+    if (reached && (is_promoted || prepares_promotion(context))) {
         word.misses = true;
         if (is_promoted) word.promotes = term_to_announce(context);
         word.promise = Promise{state.asked, local.node};

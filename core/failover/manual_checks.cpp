@@ -65,6 +65,14 @@ Reasons against_target(const Policy& policy, const Observation& primary, const O
     return against;
 }
 
+// The target adopts a streaming standby that has no agent.
+std::int64_t able_to_promise(const Observation& primary, const View& view, const Policy& policy) {
+    return std::ranges::count_if(view.nodes, [&](const Observation& node) {
+        if (!accepts_as(Role::standby, node)) return is_repairing(node, view, policy);
+        return has_agent(node, view, policy) || streams(node, primary, policy);
+    });
+}
+
 // The primary gives no promise while it is stopped, so the standbys must suffice.
 std::optional<Reason> lacks_promises(const Observation& primary, const Observation& target, const View& view,
                                      const State& state, const Policy& policy) {
@@ -72,11 +80,7 @@ std::optional<Reason> lacks_promises(const Observation& primary, const Observati
     // A command on another host has no state, and learns it from the target's agent.
     if (!state.by_promises && !word_of(target.node, view, policy).value_or(Word{}).promises) return std::nullopt;
 
-    // The target adopts a streaming standby that has no agent.
-    const std::int64_t able = std::ranges::count_if(view.nodes, [&](const Observation& node) {
-        if (!accepts_as(Role::standby, node)) return is_repairing(node, view, policy);
-        return has_agent(node, view, policy) || streams(node, primary, policy);
-    });
+    const auto able = able_to_promise(primary, view, policy);
     const auto needed = promises_needed(view, state, policy);
     if (able >= needed) return std::nullopt;
     return Reason{Rule::promises_out_of_reach, target.node, {{"within_reach", able}, {"needed", needed}}};
@@ -205,6 +209,17 @@ Reasons against_switchover(const View& view, const State& state, const Policy& p
     for (const auto& node : {primary.node, to})
         if (!has_session(primary, agent_session(node))) against.push_back({Rule::agent_missing, node, {}});
     return against;
+}
+
+NeededAgents agents_for_switchover(const View& view, const State& state, const Policy& policy, const NodeName& to) {
+    if (!state.by_promises) return {};
+
+    const auto& primary = *view.local_node();
+    NeededAgents agents{{to}, able_to_promise(primary, view, policy) - promises_needed(view, state, policy)};
+    for (const auto& node : view.nodes)
+        if (node.node != to && accepts_as(Role::standby, node) && has_session(primary, agent_session(node.node)))
+            agents.nodes.push_back(node.node);
+    return agents;
 }
 
 std::optional<NodeName> switchover_target(const View& view, const State& state, const Policy& policy) {

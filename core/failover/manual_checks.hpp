@@ -1,6 +1,7 @@
 #pragma once
 // What a person asked of the cluster, and what speaks against it. Pure.
 #include "model/decision.hpp"
+#include "model/needed_agents.hpp"
 #include "model/state.hpp"
 #include "model/view.hpp"
 
@@ -46,5 +47,8 @@ std::optional<NodeName> other_primary(const View& view);
 
 // A rule that says that it cannot be done, rather than that it should not: --force does not help.
 bool is_impossible(Rule rule);
+
+// For the promises of a switchover from the local primary. A suspended agent keeps its sessions, so no view shows it.
+NeededAgents agents_for_switchover(const View& view, const State& state, const Policy& policy, const NodeName& to);
 
 }  // namespace pgcm::failover

@@ -330,6 +330,7 @@ class LocalExecutor final : public ActionExecutor {
                                         local_node_.own_slot(),
                                         local_node_.peer_slots(false),
                                         lease.cascading ? lease.cascading(view) : std::vector<NodeName>{}};
+        if (lease.needed_agents) request.agents = lease.needed_agents(view, to);
         if (poolers != nullptr) request.pause_clients = [this] { return poolers->pause(); };
         co_return told(co_await server::hand_over(site, std::move(request)));
     }

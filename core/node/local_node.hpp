@@ -21,6 +21,7 @@ struct LeaseCalls {
     std::function<bool()> hands_over;                   // it still does
     std::function<bool()> spares_vote;                  // the local standby can be stopped now
     std::function<std::vector<NodeName>(const View&)> cascading{};  // the standbys that move to a switchover's target
+    std::function<NeededAgents(const View&, const NodeName& to)> needed_agents{};
 };
 
 class ActionExecutor {

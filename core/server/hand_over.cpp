@@ -87,6 +87,8 @@ class HandOver {
         co_await wait_for_cascade(target_, request_.cascading, request_.patience / 20);
         const auto consumers = co_await other_wal_consumers(local_, target_, request_.to);
         if (has_switched_segment_) co_await wait_for_new_segment(local_, target_, request_.patience / 10);
+        const auto awake = co_await wait_for_agents(local_, request_.agents, request_.patience / 4);
+        if (!awake) co_return fail(awake.error());
         if (request_.pause_clients) {
             const auto paused = co_await request_.pause_clients();
             if (!paused) co_return fail(paused.error());

@@ -1,6 +1,7 @@
 #pragma once
 // The operations on the local server. A dry run lists the same steps as the operation, and does none of them.
 
+#include "model/needed_agents.hpp"
 #include "postgres/session.hpp"
 #include "server/local_server.hpp"
 
@@ -71,6 +72,7 @@ struct HandOverRequest {
     std::vector<NodeName> cascading{};
     // Called just before the stop: makes the poolers hold their clients. An error ends the switchover. May be empty.
     std::function<asio::awaitable<Result<void>>()> pause_clients{};
+    NeededAgents agents{};
 };
 // The old primary's part of a switchover: stops the local server, sees that the target has all of its WAL, permits the
 // target's promotion, waits until the target is primary, and makes the local server its standby. After an error the

@@ -7,6 +7,7 @@
 
 #include "model/view.hpp"
 #include "os/clock.hpp"
+#include "postgres/role_settings.hpp"
 #include "server/operation_runner.hpp"
 #include "server/recovery_conflicts.hpp"
 #include "server/stall_timer.hpp"
@@ -114,6 +115,31 @@ asio::awaitable<bool> switchover_in_progress(ServerConnection& old_primary, Serv
         "SELECT pg_last_wal_replay_lsn() < pg_last_wal_receive_lsn()"
         " OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event IN ('RestoreCommand', 'RecoveryEndCommand'))");
     co_return busy && busy->single() == "t";
+}
+
+Done wait_for_agents(ServerConnection& primary, NeededAgents agents, milliseconds timeout) {
+    if (agents.nodes.empty()) co_return Result<void>{};
+    const auto began = co_await primary.get("read the clock of", "SELECT pg_catalog.clock_timestamp()");
+    if (!began) co_return fail(began.error());
+    std::string sql = postgres::notify_sql();
+    (void)co_await primary.ask(sql);
+
+    sql = "SELECT application_name FROM pg_catalog.pg_stat_activity WHERE usename = current_user AND query_start > " +
+          postgres::Session::quote_literal(began->single().value_or(""));
+    const SystemClock clock;
+    for (const auto deadline = clock.now() + timeout;;) {
+        const auto active = co_await primary.get("read the sessions of", sql);
+        if (!active) co_return fail(active.error());
+        const auto responds = [&](const NodeName& node) {
+            return std::ranges::any_of(active->rows, [&](const auto& row) { return row.at(0) == agent_session(node); });
+        };
+        const auto silent = agents.missing(responds);
+        if (!silent) co_return Result<void>{};
+        if (clock.now() >= deadline)
+            co_return fail(ErrorCode::refused,
+                           "the agent of " + silent->str() + " does not respond, and the promotion needs it");
+        co_await pause_for(look_interval);
+    }
 }
 
 }  // namespace pgcm::server

@@ -1,6 +1,7 @@
 #pragma once
 // The part of a switchover that is done while the primary still serves clients. What grows with the database is done
 // before the request is written, which expires.
+#include "model/needed_agents.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::server {
@@ -13,6 +14,9 @@ asio::awaitable<Result<void>> wait_for_replay(ServerConnection& standby, millise
 // consumers, if there are any. Error: timeout, if the replay lag does not shrink for `timeout`.
 asio::awaitable<Result<std::string>> prepare_switchover(ServerConnection& primary, ServerConnection& target,
                                                         NodeName target_name, milliseconds timeout);
+
+// Wakes the agents, and waits until those have sent another statement. Error: refused, after `timeout`.
+asio::awaitable<Result<void>> wait_for_agents(ServerConnection& primary, NeededAgents agents, milliseconds timeout);
 
 // Waits until these standbys stream from the target, or for `timeout`: those that are late are repointed in the outage.
 asio::awaitable<void> wait_for_cascade(ServerConnection& target, std::vector<NodeName> standbys, milliseconds timeout);

@@ -59,6 +59,13 @@ void Agent::ask_target(const RunningHandOver& running, BootTime until, std::func
 void Agent::stop_for(const RunningHandOver& running) {
     if (running->over) return;
     if (date_of(world_, node_) >= running->until || !failover_->may_promote(now())) return end(running, &refused);
+    const auto responds = [this](const NodeName& node) {
+        return world_.agents[static_cast<std::size_t>(number_of(node))]->runs();
+    };
+    const auto needed =
+        failover::agents_for_switchover(view(), failover_->state(), failover_->policy(), node_name(running->to));
+    if (needed.missing(responds)) return end(running, &refused);
+
     running->stop_began = now();
     world_.shut_down(node_, mine([this, running] { see_where_it_ends(running); }));
     after(running->patience * 3 / 2, [this, running] {
