@@ -105,7 +105,7 @@ pgcm_gtest_program(operation_stories ${sources})
 target_link_libraries(operation_stories PRIVATE pgcm_backup pgcm_upgrade)
 pgcm_test(operation_stories GROUP default QUICK TIMEOUT 300 COMMAND operation_stories)
 
-foreach(part sim mutants style golden docs inputs journal packaging windows live sweep bench fuzz analysis tiers)
+foreach(part sim model mutants style golden docs inputs journal packaging windows live sweep bench fuzz analysis tiers)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})
     endif()
