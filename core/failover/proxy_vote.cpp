@@ -58,7 +58,10 @@ bool ProxyVoter::track_lock(const View& view, const State& state, const Policy& 
 
     // In a gap of lease.ttl between two probes, another agent's lock could have become a vote.
     const bool has_gap = !checked_at_ || local.asked_at - *checked_at_ >= policy.lease_ttl;
-    if (has_gap) holder_.reset();
+    if (has_gap) {
+        holder_.reset();
+        pending_.reset();
+    }
     if (has_gap || !closed_) given_at_ = view.at;
     closed_ = closed;
 

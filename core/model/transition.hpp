@@ -42,6 +42,10 @@ struct Transition {
         policy.sync_adaptive = sync.adaptive;
         if (sync.never_degrades) policy.sync_degrade_after = Policy::never;
         if (!is_primary) policy.lease_ttl = std::max(policy.lease_ttl, standby_ttl);
+
+        // By the version without such a node, fewer promises suffice, and could miss the commits that it made.
+        for (auto& node : policy.nodes)
+            if (node.name != primary && std::ranges::count(asynchronous, node.name) > 0) node.nofailover = true;
     }
 };
 

@@ -19,9 +19,7 @@ RULE(no_wait_for_leaver, REMOVAL)         // "Members": commits
 RULE(others_have_all, REMOVAL)            // "Members": commits
 RULE(agents_use_list, REMOVAL)            // "Members": a change, 3
 RULE(old_list_not_elected, REMOVAL)       // "Members": an old list makes no primary
-
-// As a primary, it would commit with one of the other two. The third may by then need no promise but its own.
-ASSUMPTION(leaver_is_not_elected, REMOVAL)
+RULE(leaver_is_not_elected, REMOVAL)      // "Members": commits
 
 GOAL(commit_after_two_failovers, REPAIR)
 GOAL(elected_by_node_under_repair, REPAIR)

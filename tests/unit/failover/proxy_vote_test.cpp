@@ -135,6 +135,13 @@ TEST_F(ProxyVoterTest, AfterAGapBetweenProbesTheHolderIsUnknown) {
     EXPECT_TRUE(gets_vote(c(), 7));
 }
 
+TEST_F(ProxyVoterTest, ARequestDoesNotOutlastAGap) {
+    stop_for_repair();
+    request(c(), "7:1");
+    after(100ms);
+    EXPECT_FALSE(after(policy.lease_ttl));
+}
+
 TEST_F(ProxyVoterTest, SoIsItAfterTheServerHasHungForThatLong) {
     stop_for_repair();
     b().reach = Reach::stalled;
