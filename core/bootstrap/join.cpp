@@ -80,13 +80,17 @@ class Join {
         else
             become_member();
         auto done = steps_->finish();
-        if (done && is_complete_) done->guarantee = guarantee();
+        if (done && !request_.dry_run && !under_patroni_) done->guarantee = guarantee();
         return done;
     }
 
   private:
     // The file lacks the cluster-wide keys, and the node may have joined as a delayed or cascading standby.
     std::optional<output::Guarantee> guarantee() const {
+        if (replaces_standby_)
+            return output::Guarantee{
+                0, true, {}, "writes can stop when another voter fails, until the lost standby is back or removed"};
+
         const auto members = current_members(cluster_, server_);
         const auto joined = config::parse(toml_, request_.config_file, {name_, ""}, false, members);
         if (!members || !joined) return std::nullopt;
@@ -141,11 +145,7 @@ class Join {
         steps.step("logins", "test the logins of pgcm and replicator", [&] {
             return server::with_detail(test_local_logins(server_, *config_.find(*config_.local), address_), "");
         });
-        steps.step("join", "add this node to the membership", [&] {
-            auto left_to_do = as_agent({"join"});
-            is_complete_ = left_to_do && left_to_do->empty();
-            return left_to_do;
-        });
+        steps.step("join", "add this node to the membership", [&] { return as_agent({"join"}); });
         steps.start_agent();
         steps.step("member_logins", "test the logins on the other members", [&] { return test_members(); });
     }
@@ -445,7 +445,7 @@ class Join {
     }
 
     // Runs pgcm as the server's owner, and reports its steps as ours. Returns what it has left to the operator.
-    StepResult as_agent(const std::vector<std::string>& words) const {
+    StepResult as_agent(const std::vector<std::string>& words) {
         Invocation pgcm;
         pgcm.argv = {own_program(), "--config", request_.config_file, "--json"};
         pgcm.argv.insert(pgcm.argv.end(), words.begin(), words.end());
@@ -459,6 +459,7 @@ class Join {
             if (step && request_.progress && step->state == StepState::running) request_.progress(*step);
             if (step && (step->name == commands::pooler_files_step || step->name == commands::lost_standby_step))
                 left_to_do += (left_to_do.empty() ? "" : "; ") + step->detail;
+            if (step && step->name == commands::lost_standby_step) replaces_standby_ = true;
             if (auto error = output::read_error(line)) wrong = std::move(error);
         };
         const auto ended = wait_for(pgcm);
@@ -468,14 +469,14 @@ class Join {
     }
 
     // The agents need a moment to load the new membership. An alert that lasts longer does not fail the join.
-    void wait_until_healthy() const {
+    void wait_until_healthy() {
         const SystemClock clock;
         const auto deadline = clock.now() + 5s;
         while (!as_agent({"status"}) && clock.now() < deadline) std::this_thread::sleep_for(200ms);
     }
 
     // A member that is down does not fail the join: this host may be its replacement.
-    StepResult test_members() const {
+    StepResult test_members() {
         std::vector<std::string> down;
         for (const auto& node : config_.nodes) {
             if (node.name == config_.local) continue;
@@ -498,7 +499,7 @@ class Join {
     node::HbaBlock hba_block_;
     bool is_standby_ = false;  // of this cluster already
     bool under_patroni_ = false;
-    bool is_complete_ = false;        // it has joined, and the guarantee needs nothing else
+    bool replaces_standby_ = false;   // which is down, but still a member
     bool has_default_files_ = false;  // which need no backup
     std::optional<HostSteps> steps_;
 };

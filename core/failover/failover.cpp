@@ -99,7 +99,7 @@ Output Failover::step(const Input& input) {
     // Together with the probes, so that an idle primary's agent wakes once in a scan_period, not again for each voter.
     if (lease_ && state_.serving_since && std::holds_alternative<ScanPeriodOver>(input.learned)) lease_->renew_all(now);
     use_lease(input.view, out);
-    if (std::holds_alternative<RecordReplied>(input.learned)) void_misleading_record(input.random, out);
+    void_misleading_record(input.random, out);
     if (std::holds_alternative<ScanPeriodOver>(input.learned) || is_first_turn) read_record(now, out);
     return out;
 }

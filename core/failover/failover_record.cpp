@@ -7,7 +7,8 @@ namespace pgcm::failover {
 const char* Failover::learn(const RecordReplied& reply, BootTime now, Output& /*out*/) {
     const std::pair before{state_.sync_record, state_.record_status};
     const bool was_awaited = std::exchange(record_.is_write_wanted, false);
-    const auto request = std::exchange(record_.asking, std::nullopt).value();
+    const auto request =
+        std::exchange(record_.asking, std::nullopt).value_or(RecordRequest{"", "", keeper_of(state_, policy_)});
     if (!request.replacement.empty()) {
         record_.write_has_failed = !reply.text;
         record_.written_at = now;
@@ -36,8 +37,10 @@ void Failover::read_record(BootTime now, Output& out) {
 
 // Whatever has become of the local server.
 void Failover::void_misleading_record(double random, Output& out) {
+    if (state_.record_status != RecordStatus::lost) return;
+
     const auto shown = parse_sync_record(record_.shown, policy_.voter_names());
-    if (state_.record_status == RecordStatus::lost && shown && is_misleading(*shown, state_, policy_))
+    if (shown && is_misleading(*shown, state_, policy_))
         write_record({.term = state_.sync_record->term, .primary = *policy_.local}, random, out);
 }
 

@@ -58,8 +58,7 @@ const NodeName& keeper_of(const Word& word, const Policy& policy) {
 bool is_misleading(const SyncRecord& shown, const State& state, const Policy& policy) {
     const auto& known = state.sync_record;
     const bool may_have_led_alone = known && known->primary == policy.local && known->state != SyncState::in_sync;
-    return may_have_led_alone && !shown.continues(*known) && shown.state != SyncState::unverified &&
-           shown.term <= known->term;
+    return may_have_led_alone && shown.state != SyncState::unverified && shown.term <= known->term;
 }
 
 void note_sync_record(State& state, const std::optional<SyncRecord>& shown, bool is_own) {

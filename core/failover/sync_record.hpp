@@ -16,7 +16,7 @@ void track_sync_record(State& state, const View& view, const Policy& policy, con
 const NodeName& keeper_of(const State& state, const Policy& policy);
 // The same for the agent that says this.
 const NodeName& keeper_of(const Word& word, const Policy& policy);
-// The third voter has been set back, and this record could get a standby elected that lacks commits of the local node.
+// This record, which the agent does not trust, could get a standby elected that lacks commits of the local node.
 bool is_misleading(const SyncRecord& shown, const State& state, const Policy& policy);
 
 // The newest version in view of the record that the agent of this node trusts.

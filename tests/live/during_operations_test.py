@@ -50,7 +50,7 @@ class Replacement:
         new = cluster.add_node()
         joined = cluster.join(new, cluster.init(self.primary)).expect(0)
         self.assertIn(f"pgcm remove {self.standby.name}", " ".join((joined.out + joined.err).split()))
-        self.assertNotIn("may fail", joined.out + joined.err)
+        self.assertEqual(joined.json["guarantee"]["tolerated_failures"], 0)
         cluster.start_agents(new)
         self.writer.wait_rows(20, self.primary)
 

@@ -73,6 +73,26 @@ class LinkOutage(Scenario):
         self.assert_nothing_lost()
         self.assertLessEqual(self.cluster.primary().timeline(), timeline + 2)
 
+    def test_status_includes_the_longer_wait_after_two_outages(self):
+        for _ in range(2):
+            self.cluster.cut()
+            time.sleep(3)
+            self.cluster.mend()
+            primary = wait_ready(self.cluster)
+
+        guarantee = self.cluster.status(primary)["guarantee"]
+        delay, = (one for one in guarantee["delays"] if one["cause"] == "stalls")
+        promised, = (loss["outage_ms"] for loss in guarantee["losses"] if loss["lost"] == primary.name)
+        self.assertGreater(promised, delay["added_ms"])
+        self.assertIn(delay["until"][11:19], guarantee["text"])
+
+        lost_at = time.monotonic()
+        self.cluster.power_off(primary)
+        self.clients.wait_rows(node=self.cluster.wait_primary(primary))
+        print(f"writes stopped for {self.clients.outage(lost_at):.1f} s, and status had said {promised} ms")
+        self.cluster.power_on(primary)
+        self.assert_nothing_lost()
+
     def test_an_outage_of_all_links_causes_no_failover(self):
         for _ in range(2):
             self.cluster.cut()

@@ -80,6 +80,9 @@ class Logical(Scenario):
                           "SELECT pg_create_logical_replication_slot('stream', 'test_decoding', failover => true)"):
             primary.sql(statement)
         subscriber.sql(f"CREATE SUBSCRIPTION orders CONNECTION '{where}' PUBLICATION orders WITH (failover = true)", 20)
+        until("a slot whose consumer has not run is at risk", lambda: any(
+            alert["severity"] == "warning" and "stream" in alert["facts"].get("unready", "")
+            for alert in self.cluster.status()["alerts"]))
         stream = Stream(where)
         self.addCleanup(stream.end)
         rows = []

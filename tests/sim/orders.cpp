@@ -114,6 +114,7 @@ bool World::all_is_well(int primary) const {
     const auto* pause = order_at(server(primary), FaultKind::pause_cluster);
     if (!setting.unreadable.empty()) return false;  // nobody sees whether a misnamed standby streams
     if (server(primary).logins_fail || server(primary).fails) return false;  // it is about to be restarted
+    if (setting.loses && scenario.heals_at < schedule.now() + quiet) return false;
     if (struck || (pause != nullptr && pause->pause)) return false;
     if (mended_at_ > 0ms && mended_at_ + 2 * setting.ttl + quiet > schedule.now()) return false;
     const auto votes = std::count_if(servers.begin(), servers.end(), [&](const Server& s) {

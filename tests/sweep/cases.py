@@ -6,7 +6,7 @@ from faults import BY_NAME, KINDS
 
 LAYOUTS = {"three": 8, "witness": 1.3, "etcd": 0.7}
 MOMENTS = {"rest": 28, "switchover": 3, "restart": 2, "rebuild": 2, "settings": 1, "rotate": 1, "backup": 1,
-           "upgrade": 1, "restore": 1}
+           "upgrade": 1, "restore": 1, "config": 0, "maintenance": 0}  # those without a weight: only with two nodes
 PLACES = {"primary": 5, "standby": 4}
 
 
@@ -36,4 +36,12 @@ class Case(namedtuple("Case", "fault place layout moment")):
         fault = dice.choice(weighted(KINDS))
         place = weighted((place, PLACES.get(place, 1)) for place in fault.places)
         layout = place if place in LAYOUTS else weighted(LAYOUTS.items())
-        return cls(fault, place, layout, weighted(MOMENTS.items()) if layout == "three" else "rest")
+        return cls(fault, place, layout, weighted(MOMENTS.items()))
+
+    @classmethod
+    def of_two_nodes(cls, seed):
+        """Consecutive seeds go through every operation, with a witness and with etcd."""
+        fault, place, *_ = cls.of_seed(seed)
+        operations = [moment for moment in MOMENTS if moment != "rest"]
+        layout = place if place in LAYOUTS else ("witness", "etcd")[seed % 2]
+        return cls(fault, place, layout, operations[seed // 2 % len(operations)])

@@ -169,6 +169,8 @@ class Site:
             "rebuild": (["rebuild", standby.name, "--yes"], 4),
             "settings": (["settings", "max_files_per_process=900", "--restart", "--yes"], 10),
             "rotate": (["rotate", "--yes"], 6),
+            "config": (["config", "set", "lease.ttl=8s"], 9),
+            "maintenance": (["maintenance", primary.name, "--yes"], 3),
             "backup": (["backup", "now"], 4),
             "upgrade": (["upgrade", "--yes", "--to", "17", "--bin-dir"], 20),
             "restore": (["restore", "--yes", "--to"], 12)}[moment]

@@ -179,7 +179,7 @@ bool needs_login_test(const ChangeRequest& request) {
 
 bool replaces_standby(const ChangeRequest& request) {
     const bool gains_node = request.target.nodes.size() > request.current.nodes.size();
-    return request.lacks_standby && gains_node && request.current.sync_adaptive && becomes_strict(request);
+    return request.lacks_standby && gains_node && becomes_strict(request);
 }
 
 int guaranteed_standbys(const SyncRules& sync) {

@@ -5,7 +5,8 @@
 namespace pgcm::failover {
 namespace {
 
-// Each step with its waits. A transition is "(count on the primary/on the standbys, their ttl, asynchronous nodes)".
+// Each step with its waits. A transition is "(count on the primary/on the standbys, their ttl, asynchronous
+// !unpromotable nodes)".
 std::string outline(const ChangeRequest& request) {
     const auto count = [](const SyncRules& sync) {
         return sync.never_degrades ? "hold" + std::to_string(sync.count) : std::to_string(guaranteed_standbys(sync));
@@ -18,6 +19,7 @@ std::string outline(const ChangeRequest& request) {
             text += "(" + count(rules->on_primary) + "/" + count(rules->on_standbys) + " " +
                     std::to_string(rules->standby_ttl / 1s) + "s";
             for (const auto& name : rules->asynchronous) text += " " + name.str();
+            for (const auto& name : rules->unpromotable) text += " !" + name.str();
             text += ")";
         }
         if (step.awaits_commits) text += " flush";
@@ -74,6 +76,35 @@ TEST(MembersPlan, gets_the_standby_in_sync_before_it_can_be_elected_without_the_
     EXPECT_FALSE(steps[1].stores->transition->on_primary.adaptive);
 }
 
+TEST(MembersPlan, suspends_the_failover_instead_of_commits_while_a_lost_standby_is_replaced) {
+    const auto three = cluster_of(0b111, 1, {called("w")});
+    auto join = change_of(adaptive_pair(), three);
+    join.lacks_standby = true;
+    const std::string whole = "prepare(1/1 7s !b !c) delay list(1/1 7s !b !c) flush activate adopt flush";
+    EXPECT_EQ(outline(join), whole);
+    const auto steps = plan_change(join);
+
+    auto again = join;
+    again.unfinished = steps[0].stores->transition;
+    again.unfinished->on_standbys.never_degrades = true;
+    EXPECT_EQ(outline(again), whole);
+    again.unfinished = steps[0].stores->transition;
+    again.target = adaptive_pair();
+    EXPECT_EQ(outline(again), "list adopt") << "the sync record still holds";
+    again.current = again.target = three;
+    again.unfinished = steps[1].stores->transition;
+    EXPECT_EQ(outline(again), "list(1/1 7s !b !c) flush activate adopt");
+    again.target.sync_strict = false;
+    EXPECT_EQ(outline(again), "prepare(hold1/hold1 7s !b !c) delay list adopt");
+
+    join.target.nodes[1].nofailover = join.target.nodes[2].nofailover = true;
+    EXPECT_EQ(outline(join), "prepare(1/1 7s) delay list(1/1 7s) flush activate adopt flush");
+    join.target.sync_strict = false;
+    EXPECT_FALSE(replaces_standby(join));
+    join.target = cluster_of(0b11, 1, {called("w")});
+    EXPECT_FALSE(replaces_standby(join));
+}
+
 TEST(MembersPlan, refuses_what_adaptive_durability_cannot_do) {
     const auto adaptive = adaptive_pair();
     auto view = healthy_view(adaptive);
@@ -94,7 +125,9 @@ TEST(MembersPlan, refuses_what_adaptive_durability_cannot_do) {
     const auto three_nodes = cluster_of(0b111, 1, {called("w")});
     EXPECT_EQ(against_request(change_of(adaptive, three_nodes), view), "");
     view.nodes[0].replicas->front().state = "catchup";
-    EXPECT_TRUE(against_request(change_of(adaptive, three_nodes), view).ends_with("run `pgcm remove` first"));
+    EXPECT_EQ(against_request(change_of(adaptive, three_nodes), view), "") << "the new node streams";
+    view.nodes[0].replicas->back().state = "catchup";
+    EXPECT_TRUE(against_request(change_of(adaptive, three_nodes), view).starts_with("only 0 of the 1"));
     EXPECT_EQ(against_request(change_of(adaptive, adaptive), view), "");
     EXPECT_EQ(against_request(change_of(begin.current, three_nodes), view), "");
 }

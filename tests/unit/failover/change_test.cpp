@@ -89,6 +89,36 @@ TEST(MembersChange, measures_the_standby_only_when_the_primary_cannot_go_on_alon
     EXPECT_EQ(c.run({0, 1}), "wait done");
 }
 
+TEST(MembersChange, ends_soon_without_the_standby_that_it_makes_commits_wait_for) {
+    ChangeRun c{change_of(adaptive_pair(), cluster_of(0b111, 1, {called("w")}))};
+    ASSERT_EQ(c.run({0}), "current");
+    for (const bool is_prepared : {false, true}) {
+        c.b().reach = Reach::silent;
+        EXPECT_EQ(c.run({0}), "wait");
+        EXPECT_TRUE(c.run({1}).starts_with("the standby was lost")) << is_prepared;
+        c.b().reach = Reach::accepting;
+        c.a().synchronous_standby_names = "ANY 1 (b)";
+        if (is_prepared) break;
+        ASSERT_EQ(c.run({0, 1}), "wait done");
+        c.witnesses_writable = false;
+        c.b().reach = Reach::silent;
+        c.run({0});
+    }
+}
+
+TEST(MembersChange, goes_on_without_a_standby_that_it_replaces_or_gives_up) {
+    auto join = change_of(adaptive_pair(), cluster_of(0b111, 1, {called("w")}));
+    join.unfinished = plan_change(join).front().stores->transition;
+    join.lacks_standby = true;
+    for (const auto& request : {join, change_of(adaptive_pair(), cluster_of(0b11, 0, {called("w")}))}) {
+        ChangeRun c{request};
+        for (int turn = 0; turn < 12 && !c.machine.is_done(); ++turn) {
+            c.b().reach = Reach::silent;
+            EXPECT_FALSE(c.run({1}).starts_with("the standby was lost"));
+        }
+    }
+}
+
 TEST(MembersChange, needs_the_same_primary_and_the_newest_version) {
     ChangeRun c{change_of(cluster_of(0b111), cluster_of(0b111))};
     c.b().role = Role::primary;

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "failover/agent_reports.hpp"
+#include "failover/alerts.hpp"
+#include "failover/contact.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/readiness.hpp"
 #include "failover/soundness.hpp"
@@ -348,6 +351,98 @@ TEST(ExpectedFailover, WaitsForTheLeaseOrTheTimer) {
     EXPECT_EQ(expected_failover(policy, false, 0ms), 5600ms);
     policy.quorum = Quorum::any;
     EXPECT_EQ(expected_failover(policy, false, 10ms), 2800ms);
+}
+
+TEST(Outlook, IncludesTheWaitsThatAreInForce) {
+    Cluster cluster;
+    cluster.reports(cluster.a(), "promises stalls=1:4000 stalls_end=50 slow_answers=900:99");
+    EXPECT_EQ(cluster.without("a"), "b 850");
+    EXPECT_TRUE(delays_without(cluster.a(), cluster.view, cluster.policy).empty());
+
+    const FailoverDelay slow{DelayCause::slow_answers, 300ms, WallTime{70s}};
+    cluster.reports(cluster.b(), std::string{word_in(with_slow_answers("rules | promises stalls=1:2000", slow))});
+    EXPECT_EQ(with_slow_answers("rules", {}), "rules");
+    EXPECT_EQ(cluster.without("a"), "b 7150");
+    EXPECT_EQ(outlook_without(called("a"), cluster.view, cluster.policy).delays,
+              (std::vector{slow, FailoverDelay{DelayCause::stalls, 6s, WallTime{50s}}}));
+
+    Cluster relaxed{cluster_of(0b111)};
+    relaxed.reports(relaxed.a(), "stalls=2:4000");
+    EXPECT_TRUE(outlook_without(called("a"), relaxed.view, relaxed.policy).delays.empty());
+
+    State state;
+    EXPECT_FALSE(end_of_stalls(state, cluster.view));
+    state.stalled_at = cluster.view.at - 1min;
+    EXPECT_EQ(end_of_stalls(state, cluster.view), cluster.view.taken_at + 4min);
+}
+
+TEST(Outlook, WithoutPromisesStrictModeToleratesNoSecondFault) {
+    Cluster cluster{cluster_of(0b11111, 2)};
+    EXPECT_EQ(cluster.tolerance(), 2);
+    for (const auto& node : cluster.view.nodes) cluster.reports(node, "");
+    EXPECT_EQ(cluster.tolerance(), 1);
+    cluster.policy.quorum = Quorum::any;
+    EXPECT_FALSE(is_strict_without_promises(cluster.view, cluster.policy));
+}
+
+TEST(Outlook, AnOpenSessionProvesNoNewLogin) {
+    for (const auto* rejecting : {"a", "c", "w"}) {
+        Cluster cluster{cluster_of(0b111, 1, {called("w")})};
+        cluster.a().rules[agent_session(called("b"))] = with_failed_logins("rules", cluster.view, {called(rejecting)});
+        for (const auto* voter : cluster.view.voters())
+            EXPECT_EQ(is_logged_in(cluster.b(), *voter, cluster.view), voter->node != called(rejecting)) << rejecting;
+    }
+}
+
+TEST(Readiness, AnInterruptedChangeAndTheCommitsThatItHoldsRaiseAlerts) {
+    Cluster cluster;
+    const auto raises = [&](AlertCode code) {
+        return std::ranges::count(assess(cluster.view, cluster.policy), code, &Alert::code);
+    };
+    EXPECT_EQ(raises(AlertCode::change_unfinished), 0);
+    const SyncRules holds{SyncMode::quorum, 1, true, true};
+    Transition{called("a"), holds, holds, 0ms, {called("a"), called("c")}}.apply_to(cluster.policy);
+    EXPECT_EQ(raises(AlertCode::change_unfinished), 1);
+    cluster.a().sessions->emplace_back("pgcm-lock/join");
+    EXPECT_EQ(raises(AlertCode::change_unfinished), 0);
+    for (const auto& node : cluster.policy.nodes) EXPECT_EQ(node.nofailover, node.name == called("c"));
+
+    cluster.a().commit_wait = 6s;
+    EXPECT_EQ(raises(AlertCode::commits_wait), 1);
+    cluster.policy.sync_degrade_after = 6s;
+    EXPECT_EQ(raises(AlertCode::commits_wait), 0);
+}
+
+TEST(Readiness, AFailoverSlotNeedsAPersistentCopyOnEachStandby) {
+    Cluster cluster;
+    cluster.a().failover_slots = {{"orders", false, true}};
+    cluster.b().failover_slots = {{"orders", true, false}};
+    cluster.c().failover_slots = {{"orders", true, true}};
+    const auto alert = assess_logical_slots(cluster.view).value();
+    EXPECT_EQ(alert.severity, Severity::warning);
+    EXPECT_EQ(alert.facts, (Facts{{"slots", "orders"}, {"standbys", "b"}, {"unready", "orders"}}));
+    EXPECT_FALSE(assess_logical_slots(cluster.view, called("c")));
+}
+
+TEST(Readiness, ASwitchoverNeedsTheAgentsOfItsTargetAndOfEnoughOthers) {
+    Cluster cluster{cluster_of(0b11111, 2)};
+    cluster.view.local = called("a");
+    State state;
+    const auto missing = [&](std::string_view silent) {
+        const auto responds = [&](const NodeName& node) { return silent.find(node.str()) == std::string_view::npos; };
+        return agents_for_switchover(cluster.view, state, cluster.policy, called("c"))
+            .missing(responds)
+            .value_or(NodeName{})
+            .str();
+    };
+    EXPECT_EQ(missing("bcde"), "");
+    state.by_promises = true;
+    EXPECT_EQ(agents_for_switchover(cluster.view, state, cluster.policy, called("c")).nodes.size(), 4U);
+    EXPECT_EQ(missing("c"), "c");
+    EXPECT_EQ(missing("b"), "");
+    EXPECT_EQ(missing("bd"), "d");
+    cluster.stop_agent(cluster.b());
+    EXPECT_EQ(missing("bd"), "") << "the target adopts b";
 }
 
 }  // namespace pgcm::failover::outlook_test

@@ -91,6 +91,42 @@ TEST(Promises, AreGivenToACandidateWithNoLessWal) {
     EXPECT_NE(loss.decide().promises, (Promise{7, called("c")})) << "that term is its own";
 }
 
+TEST(Promises, OfTwoCandidatesWithOneTermTheLaterOneWaits) {
+    Loss loss;
+    loss.ask(6);
+    const auto waits_beside = [&](const std::string& status) {
+        loss.b().rules[agent_session(called("a"))] = "quorum | promises " + status;
+        return !loss.decide().promises;
+    };
+    loss.says("c", "promises misses_primary above=6 promise=6:c wal=5:0/5000");
+    EXPECT_FALSE(waits_beside("above=6"));
+    EXPECT_TRUE(waits_beside("misses_primary above=6 promise=6:a wal=5:0/5000"));
+
+    loss.a().took = 10ms;
+    loss.view.at = start + 459ms;
+    EXPECT_TRUE(waits_beside("misses_primary above=7")) << "it is about to ask";
+    loss.view.at += 1ms;
+    EXPECT_FALSE(waits_beside("misses_primary above=7"));
+}
+
+TEST(Promises, AreStillAskedForWhileTheCandidatePrepares) {
+    Loss loss;
+    loss.ask(6);
+    const auto asks_during = [](Loss during, const char* action) {
+        during.state.operation = action;
+        return during.decide().says.promise == Promise{6, called("b")};
+    };
+    EXPECT_TRUE(asks_during(loss, "detach"));
+    EXPECT_TRUE(asks_during(loss, "set_sync_names"));
+    EXPECT_FALSE(asks_during(loss, "rejoin"));
+
+    std::array others{loss, loss, loss};
+    others[0].state.promises_kept = false;
+    others[1].state.asked_at = *loss.state.no_primary_since - 1ms;
+    others[2].state.promise = Promise{6, called("c")};
+    for (const auto& other : others) EXPECT_FALSE(asks_during(other, "detach"));
+}
+
 // Two candidates that ask in turn would take the promises from each other for ever.
 TEST(Promises, AreAskedForAgainOnlyAfterAWhileWhereAnotherOneAsks) {
     Loss loss;

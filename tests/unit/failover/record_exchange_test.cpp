@@ -6,6 +6,8 @@ namespace pgcm::failover::record_exchange_test {
 struct RecordExchange : TwoNodes {
     std::optional<Failover> agent;
     Output last;
+    const RecordRequest read{"", "", called("w")};
+    const RecordRequest test_write{to_string(record(in_sync)), to_string(record(in_sync)), called("w")};
 
     RecordExchange() : TwoNodes("a") {
         view.lease.reset();
@@ -34,12 +36,74 @@ struct RecordExchange : TwoNodes {
 
 TEST_F(RecordExchange, ReadsAtOnceAndThenWithEachScanButOneAtATime) {
     begin();
-    EXPECT_EQ(last.record, RecordRequest{});
+    EXPECT_EQ(last.record, read);
     EXPECT_FALSE(learn(ScanPeriodOver{}).record);
     EXPECT_TRUE(show(record(in_sync)).turn);
     EXPECT_FALSE(learn(NodeSeen{}).record);
-    EXPECT_EQ(learn(ScanPeriodOver{}).record, RecordRequest{});
+    EXPECT_EQ(learn(ScanPeriodOver{}).record, test_write);
     EXPECT_FALSE(show(record(in_sync)).turn) << "nothing is new";
+}
+
+TEST_F(RecordExchange, TestsAWriteNowAndThenAndReportsEachFailure) {
+    const auto fails = [&] {
+        learn(NodeSeen{});
+        return read_word(word_in(agent->remark()), {}).record_fails;
+    };
+    const auto after = [&](nanoseconds time, bool answers) {
+        pass(time);
+        auto request = learn(ScanPeriodOver{}).record;
+        answers ? show(record(in_sync)) : learn(RecordReplied{});
+        return request;
+    };
+    begin();
+    show(record(in_sync));
+    EXPECT_EQ(after(0s, true), test_write);
+    EXPECT_EQ(after(1s, false), read);
+    EXPECT_TRUE(fails());
+    EXPECT_EQ(after(1s, true), read);
+    EXPECT_EQ(after(8s - 1ms, true), read);
+    EXPECT_FALSE(fails());
+
+    EXPECT_EQ(after(1ms, false), test_write);
+    EXPECT_EQ(after(1s, true), read);
+    EXPECT_EQ(after(1s - 1ms, true), read);
+    EXPECT_TRUE(fails()) << "a read proves no write";
+    EXPECT_EQ(after(1ms, false), test_write);
+    EXPECT_EQ(after(2s, true), read) << "the text may have changed";
+    EXPECT_EQ(after(0s, true), test_write);
+    EXPECT_FALSE(fails());
+    EXPECT_EQ(read_word(word_in(agent->remark()), {}).keeper, "w");
+}
+
+TEST_F(RecordExchange, IgnoresTheAnswerOfAFormerKeeper) {
+    policy.witnesses.push_back(called("etcd"));
+    view.witnesses.push_back(standby("etcd"));
+    begin();
+    publish("b", record(in_sync), " keeper=w");
+    learn(NodeSeen{});
+    show(record(in_sync));
+    EXPECT_EQ(status(), RecordStatus::unknown);
+    EXPECT_EQ(learn(ScanPeriodOver{}).record.value().keeper, called("etcd"));
+}
+
+TEST_F(RecordExchange, AFormerPrimaryVoidsARecordThatWasSetBack) {
+    a() = standby("a");
+    lose(b());
+    state.by_promises = false;
+    const auto voids = [&](const SyncRecord& known, const SyncRecord& shown) {
+        know(known);
+        begin();
+        return show(shown).record && written().state == unverified && written().term == known.term;
+    };
+    const auto older = record(in_sync, "a", 5, 2);
+    EXPECT_TRUE(voids(record(unverified), older));
+    EXPECT_TRUE(voids(record(out_of_sync), older));
+    EXPECT_FALSE(learn(RecordReplied{}).record) << "it reads first";
+    EXPECT_FALSE(voids(record(in_sync), older));
+    EXPECT_FALSE(voids(record(out_of_sync, "b"), older));
+    EXPECT_FALSE(voids(record(out_of_sync), record(unverified, "b", 5, 2)));
+    EXPECT_FALSE(voids(record(out_of_sync), record(in_sync, "b", 6, 2)));
+    EXPECT_FALSE(voids(record(out_of_sync), record(in_sync, "a", 5, 4)));
 }
 
 TEST_F(RecordExchange, IsNoneWithoutAdaptiveDurabilityOrANode) {

@@ -32,7 +32,7 @@ struct TwoNodes : testing::Test {
         view.lease.emplace();
         for (const auto* name : {"a", "b"}) view.nodes.push_back(standby(name));
         view.witnesses.push_back(standby("w"));
-        a().role = Role::primary;
+        a().role = view.witnesses[0].role = Role::primary;
         a().written = wal_end;
         a().upstream.reset();
         a().replicas = {Replica{"b", {}, "streaming", {}, {}, {}, {}}};

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "../failover/watched_cluster.hpp"
+#include "output/metrics.hpp"
 
 namespace pgcm::output {
 namespace {
@@ -29,6 +30,27 @@ TEST(Guarantee, counts_the_failures_that_strict_mode_tolerates) {
     sites.sync_elsewhere = true;
     sites.nodes[2].site = "b";
     EXPECT_EQ(guarantee_of(sites, 15).tolerated_failures, 0);
+}
+
+TEST(Guarantee, names_sites_and_a_longer_wait_with_its_cause_and_end) {
+    failover::WatchedCluster cluster;
+    cluster.reports(cluster.a(), "promises stalls=2:4000 stalls_end=300");
+    for (auto& node : cluster.policy.nodes) node.site = node.name == cluster.c().node ? "west" : "east";
+    const auto guarantee = guarantee_of(cluster.policy, cluster.view);
+    EXPECT_EQ(guarantee.text,
+              "any 1 of 3 nodes may fail; writes can stop if site east fails; site west may fail; no acknowledged "
+              "commit is lost; failover after about 6.8 s, of which 6.0 s because the primary has stalled repeatedly "
+              "(until 00:05:00 UTC)");
+    EXPECT_EQ(guarantee.failover_after, 6500ms);
+
+    Figures figures;
+    figures.fresh = true;
+    const auto text =
+        metrics(cluster.view, {}, Verdict::healthy, figures, guarantee) + with_guarantee("{}", guarantee, Layout::line);
+    for (const auto* part :
+         {"cause=\"stalls\"} 6\n", "cause=\"stalls\"} 300\n", "site=\"east\"} 0\n", "} 6.85\n",
+          R"({"cause":"stalls","added_ms":6000,"until":"1970-01-01T00:05:00)", R"({"site":"west","primary":"a")"})
+        EXPECT_NE(text.find(part), std::string::npos) << part;
 }
 
 TEST(Guarantee, of_two_nodes_depends_on_a_witness) {
