@@ -262,6 +262,7 @@ void Agent::publish(const failover::Turn& turn) {
     tell_outage(turn.view);
     look_for_members(turn.view);
     start_planned_operation(turn.view);
+    settle_interrupted_change(turn);
     start_backup_worker(turn.view);
 }
 
@@ -272,23 +273,6 @@ bool Agent::awaits_lease_after_reload(const View& view) const {
     if (!lease || lease->valid_until || lease->slept || lease->higher_term != 0) return false;
     const auto before = around_.publisher.read();
     return http::LocalStatus{before.get(), view.at}.leads() && accepts_as(Role::primary, *view.local_node());
-}
-
-// The primary's agent runs the worker, so the operation continues after a switchover or a failover.
-void Agent::start_planned_operation(const View& view) {
-    const auto* local = view.local_node();
-    if (around_.workers == nullptr || !accepts_as(Role::primary, *local) || !local->planned) return;
-
-    const bool is_due = view.taken_at >= local->planned->not_before.value_or(WallTime{});
-    if (is_due && !has_session(*local, std::string{postgres::worker_session})) around_.workers->start_operation();
-}
-
-// It also runs on a standby, which may have joined since `pgcm backup setup`.
-void Agent::start_backup_worker(const View& view) {
-    const auto* local = view.local_node();
-    if (around_.workers == nullptr || local->reach != Reach::accepting || !local->archives || at_work_) return;
-    if (host_checks_->is_backup_worker_due(local->role == Role::primary, view.taken_at))
-        around_.workers->start_backup();
 }
 
 // Asked again after a while, where it brought nothing.

@@ -76,6 +76,7 @@ class Agent {
     bool awaits_lease_after_reload(const View& view) const;
     asio::awaitable<void> complete_timer_run();
     void start_planned_operation(const View& view);
+    void settle_interrupted_change(const failover::Turn& turn);
     void start_backup_worker(const View& view);
     void look_for_members(const View& view);
     asio::awaitable<void> read_members(NodeName from);
@@ -158,6 +159,7 @@ class Agent {
     asio::steady_timer commit_poll_{io_};
     asio::cancellation_signal abandon_;
     asio::cancellation_signal cancel_move_check_;
+    std::optional<BootTime> change_interrupted_at_;  // or when a worker was last started for that
     BootTime moves_due_at_{};
     std::map<NodeName, std::string> move_messages_;  // as last logged
     bool checks_moves_ = false;

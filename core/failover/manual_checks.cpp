@@ -203,7 +203,11 @@ Reasons against_switchover(const View& view, const State& state, const Policy& p
     if (auto pause = paused(view, state)) against.push_back(std::move(*pause));
     if (!policy.managed) against.push_back({Rule::not_managed, primary.node, {}});
     // The primary's own server gives no vote while it is stopped.
-    const auto votes = voters_in_reach_beside(view, primary.node);
+    const auto rejects_target = [&](const Observation& witness) {
+        return witness.reach == Reach::accepting && !is_logged_in(*target, witness, view);
+    };
+    const auto votes =
+        voters_in_reach_beside(view, primary.node) - std::ranges::count_if(view.witnesses, rejects_target);
     if (const auto needed = majority_of(policy.voters()); policy.quorum == Quorum::majority && votes < needed)
         against.push_back({Rule::lease_out_of_reach, to, {{"within_reach", votes}, {"needed", needed}}});
     for (const auto& node : {primary.node, to})

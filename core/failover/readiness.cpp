@@ -73,11 +73,6 @@ std::optional<Alert> failover_alert(const Observation& primary, const View& view
     return Alert{AlertCode::failover_impossible, Severity::warning, primary.node, std::move(facts)};
 }
 
-bool runs_command(const Observation& primary) {
-    return std::ranges::any_of(primary.sessions.value_or(std::vector<std::string>{}),
-                               [](const std::string& session) { return session.starts_with(command_session); });
-}
-
 // The first rule that admits a client on the primary only, or rejects it on the standby only.
 Facts hba_difference(const Observation& standby, const Observation& primary) {
     if (!standby.hba_rules || !primary.hba_rules) return {};
@@ -109,6 +104,12 @@ std::optional<Alert> out_of_sync_alert(const View& view, const Policy& policy) {
 
 }  // namespace
 
+bool is_change_interrupted(const Observation& primary, const Policy& policy) {
+    const auto is_command = [](const std::string& session) { return session.starts_with(command_session); };
+    return policy.is_in_transition &&
+           std::ranges::none_of(primary.sessions.value_or(std::vector<std::string>{}), is_command);
+}
+
 Alerts assess_readiness(const View& view, const Policy& policy) {
     Alerts alerts;
     if (auto alert = out_of_sync_alert(view, policy)) alerts.push_back(std::move(*alert));
@@ -127,8 +128,10 @@ Alerts assess_readiness(const View& view, const Policy& policy) {
     if (auto alert = unfinished_operation(view, policy.instance)) alerts.push_back(std::move(*alert));
     const auto serving = primaries(view, cluster_system(view));
     if (serving.size() != 1) return alerts;
-    if (policy.is_in_transition && !runs_command(*serving.front()))
-        alerts.push_back({AlertCode::change_unfinished, Severity::warning, std::nullopt, {}});
+    if (is_change_interrupted(*serving.front(), policy)) {
+        const bool holds_commits = policy.sync_degrade_after == Policy::never;
+        alerts.push_back({AlertCode::change_unfinished, holds_commits ? Severity::warning : Severity::notice, {}, {}});
+    }
     if (auto alert = failover_alert(*serving.front(), view, policy)) alerts.push_back(std::move(*alert));
     for (const auto& member : policy.nodes) {
         const auto* node = view.find(member.name);

@@ -7,6 +7,9 @@ namespace pgcm::failover {
 
 Alerts assess_readiness(const View& view, const Policy& policy);
 
+// The membership is an intermediate version, and no command is at work on it.
+bool is_change_interrupted(const Observation& primary, const Policy& policy);
+
 // A node that does not answer here, but whose agent still renews its vote on a witness or in etcd: probably a primary
 // to which only this host has lost its link.
 std::optional<NodeName> cut_off_holder(const View& view, const Policy& policy);

@@ -113,7 +113,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::libraries_differ, {"critical or warning", ""}},
     {AlertCode::hba_restored, {"notice", "For 24 hours."}},
     {AlertCode::old_data_kept, {"warning or notice", ""}},
-    {AlertCode::change_unfinished, {"warning", ""}},
+    {AlertCode::change_unfinished, {"warning or notice", ""}},
     {AlertCode::archive_gap, {"warning", "Until the WAL is in the archive, or a later base backup has ended."}},
     {AlertCode::backup_failed, {"warning", "The repository is away or lacks WAL, or the last backup failed."}},
 };

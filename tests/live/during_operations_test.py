@@ -43,7 +43,20 @@ class Replacement:
         self.assert_recovers()
         self.wait_until_promised()
 
-    def test_2_node_joins_while_the_standby_is_lost(self):
+    def test_2_change_that_is_killed_holds_no_commits(self):
+        command = self.primary.launch(self.primary.pgcm(None, "config", "set", "cluster.durability=strict"))
+        try:
+            until("commits must wait", lambda: "never_degrades" in (self.primary.state / "members.json").read_text())
+        finally:
+            command.kill()
+            command.wait()
+        until("the alert", lambda: "change_unfinished" in self.alerts(self.primary))
+        self.write_alone()
+        self.cluster.start_agents(self.standby)
+        self.assert_recovers()
+        self.wait_until_promised()
+
+    def test_3_node_joins_while_the_standby_is_lost(self):
         cluster = self.cluster
         self.standby.freeze_host()  # so that the primary still lists it as streaming
         self.writer.wait_rows(20, self.primary)

@@ -241,6 +241,7 @@ void Player::tell_agent(Words& words) {
         agent.operation.emplace();
         agent.operation->operation = "rejoin";
         agent.operation->step = words.take("its step");
+        agent.operation->has_all_commits = true;
     } else if (what == "vetoed") {
         agent.state.vetoed = words.take("what the hook said");
     } else if (what == "retries") {

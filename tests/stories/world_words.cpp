@@ -416,6 +416,8 @@ void configure(Policy& policy, const KeyValue& pair, const Words& words) {
         policy.sync_strict = yes;
     else if (key == "adaptive")
         policy.sync_adaptive = yes;
+    else if (key == "transition")
+        policy.is_in_transition = yes;
     else if (key == "managed")
         policy.managed = yes;
     else if (key == "slot")

@@ -163,6 +163,16 @@ class PlannedTasks final : public operation::PlannedCoordinator {
     operation::CommandLock command_lock_{config(), "scheduled operation", {}};
 };
 
+// A change of nothing completes one whose target is stored, and undoes any other.
+Result<void> settle_membership(const config::Config& config) {
+    if (!config.policy.is_in_transition) return {};
+
+    operation::CommandLock lock{config, "interrupted change", {}};
+    if (auto locked = lock.acquire(); !locked) return locked;
+    const MembersRequest unchanged{.alters = MembersRequest::Alteration{*config.local, {}}};
+    return change_members(config, unchanged).map([](const CommandResult&) {});
+}
+
 }  // namespace
 
 Result<void> work_on_operation(const std::string& config_file) {
@@ -174,7 +184,8 @@ Result<void> work_on_operation(const std::string& config_file) {
 
         operation::BlockingCluster cluster{std::move(*config), postgres::worker_session};
         PlannedTasks tasks{cluster};
-        if (auto done = tasks.run(); !done || !tasks.has_more_steps()) return done;
+        if (auto done = tasks.run(); !done) return done;
+        if (!tasks.has_more_steps()) return settle_membership(cluster.config());
     }
 }
 

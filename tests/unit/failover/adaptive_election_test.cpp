@@ -161,7 +161,7 @@ TEST_F(StandbyOfTwo, KeepsWaitingForTheOtherNodeWhileTheClusterBecomesStrict) {
 }
 
 TEST_F(StandbyOfTwo, TrustsTheRecordOfThePrimaryThatItStreamsFrom) {
-    publish("a", record(out_of_sync, "a", 5, 4));
+    publish("a", record(in_sync, "a", 5, 4));
     (void)decide();
     EXPECT_EQ(state.record_status, RecordStatus::current);
 

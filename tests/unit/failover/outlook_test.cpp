@@ -394,7 +394,7 @@ TEST(Outlook, AnOpenSessionProvesNoNewLogin) {
     }
 }
 
-TEST(Readiness, AnInterruptedChangeAndTheCommitsThatItHoldsRaiseAlerts) {
+TEST(Evidence, AnInterruptedChangeAndTheCommitsThatItHoldsRaiseAlerts) {
     Cluster cluster;
     const auto raises = [&](AlertCode code) {
         return std::ranges::count(assess(cluster.view, cluster.policy), code, &Alert::code);
@@ -409,11 +409,14 @@ TEST(Readiness, AnInterruptedChangeAndTheCommitsThatItHoldsRaiseAlerts) {
 
     cluster.a().commit_wait = 6s;
     EXPECT_EQ(raises(AlertCode::commits_wait), 1);
+    cluster.a().sessions->pop_back();
+    EXPECT_EQ(assess_readiness(cluster.view, cluster.policy).at(0).severity, Severity::warning);
     cluster.policy.sync_degrade_after = 6s;
     EXPECT_EQ(raises(AlertCode::commits_wait), 0);
+    EXPECT_EQ(assess_readiness(cluster.view, cluster.policy).at(0).severity, Severity::notice);
 }
 
-TEST(Readiness, AFailoverSlotNeedsAPersistentCopyOnEachStandby) {
+TEST(Evidence, AFailoverSlotNeedsAPersistentCopyOnEachStandby) {
     Cluster cluster;
     cluster.a().failover_slots = {{"orders", false, true}};
     cluster.b().failover_slots = {{"orders", true, false}};
@@ -424,7 +427,7 @@ TEST(Readiness, AFailoverSlotNeedsAPersistentCopyOnEachStandby) {
     EXPECT_FALSE(assess_logical_slots(cluster.view, called("c")));
 }
 
-TEST(Readiness, ASwitchoverNeedsTheAgentsOfItsTargetAndOfEnoughOthers) {
+TEST(Evidence, ASwitchoverNeedsTheAgentsOfItsTargetAndOfEnoughOthers) {
     Cluster cluster{cluster_of(0b11111, 2)};
     cluster.view.local = called("a");
     State state;

@@ -5,8 +5,8 @@
 
 namespace pgcm::failover::record_keeper_test {
 
-struct Keeper : TwoNodes {
-    Keeper() : TwoNodes("a") { publish("b", record(in_sync), " keeper=w"); }
+struct RecordKeeper : TwoNodes {
+    RecordKeeper() : TwoNodes("a") { publish("b", record(in_sync), " keeper=w"); }
 
     Observation& add(const char* witness) {
         policy.witnesses.push_back(called(witness));
@@ -27,7 +27,7 @@ struct Keeper : TwoNodes {
     }
 };
 
-TEST_F(Keeper, IsEtcdOnceItAnswersAndBothAgentsCanFollow) {
+TEST_F(RecordKeeper, IsEtcdOnceItAnswersAndBothAgentsCanFollow) {
     add("etcd").reach = Reach::silent;
     EXPECT_EQ(after(0s), "w");
     EXPECT_EQ(state.record_status, RecordStatus::current);
@@ -49,7 +49,7 @@ TEST_F(Keeper, IsEtcdOnceItAnswersAndBothAgentsCanFollow) {
     EXPECT_EQ(after(0s), "w") << "an earlier release";
 }
 
-TEST_F(Keeper, IsTheNextWitnessThatAnswersWhenEitherAgentFailsForALease) {
+TEST_F(RecordKeeper, IsTheNextWitnessThatAnswersWhenEitherAgentFailsForALease) {
     add("x").reach = Reach::silent;
     add("y");
     state.record_fails = true;
@@ -71,7 +71,7 @@ TEST_F(Keeper, IsTheNextWitnessThatAnswersWhenEitherAgentFailsForALease) {
     EXPECT_EQ(after(0s), "w");
 }
 
-TEST_F(Keeper, OfAStandbyIsThatOfItsPrimary) {
+TEST_F(RecordKeeper, OfAStandbyIsThatOfItsPrimary) {
     policy.local = view.local = b().node;
     add("x");
     publish("a", record(in_sync), " keeper=x");
@@ -81,7 +81,7 @@ TEST_F(Keeper, OfAStandbyIsThatOfItsPrimary) {
     EXPECT_EQ(after(0s), "x");
 }
 
-TEST_F(Keeper, NeedNotBeAskedForAStandbyToRememberThatItIsOutOfSync) {
+TEST_F(RecordKeeper, NeedNotBeAskedForAStandbyToRememberThatItIsOutOfSync) {
     policy.local = view.local = b().node;
     a() = standby("a");
     const auto learns = [&](const SyncRecord& theirs) {
@@ -96,7 +96,7 @@ TEST_F(Keeper, NeedNotBeAskedForAStandbyToRememberThatItIsOutOfSync) {
     EXPECT_FALSE(learns(record(out_of_sync, "a", 5, 4)));
 }
 
-TEST_F(Keeper, MustWorkForTheAgentThatWouldBeLeft) {
+TEST_F(RecordKeeper, MustWorkForTheAgentThatWouldBeLeft) {
     EXPECT_EQ(may_fail(), "ab");
     publish("a", record(in_sync), " record_fails");
     EXPECT_EQ(may_fail(), "a");
@@ -109,7 +109,16 @@ TEST_F(Keeper, MustWorkForTheAgentThatWouldBeLeft) {
     EXPECT_FALSE(against_third_promise(b(), view, state, policy)) << "it has read the record since";
 }
 
-TEST_F(Keeper, MustBeLeftAndWritableEvenIfTheOthersAreAMajority) {
+TEST_F(RecordKeeper, MustAdmitTheTargetOfASwitchover) {
+    EXPECT_EQ(against_switchover(view, state, policy, b().node), Reasons{});
+    publish("b", record(in_sync), " no_login=0");
+    const Facts votes{{"within_reach", 1}, {"needed", 2}};
+    EXPECT_EQ(against_switchover(view, state, policy, b().node).at(0).facts, votes);
+    lose(view.witnesses[0]);
+    EXPECT_EQ(against_switchover(view, state, policy, b().node).at(0).facts, votes);
+}
+
+TEST_F(RecordKeeper, MustBeLeftAndWritableEvenIfTheOthersAreAMajority) {
     add("x");
     add("y");
     view.placement.hosts["w"] = "a";
@@ -122,7 +131,7 @@ TEST_F(Keeper, MustBeLeftAndWritableEvenIfTheOthersAreAMajority) {
     EXPECT_EQ(outlook_without(a().node, view, policy).reasons.size(), 1U);
 }
 
-TEST_F(Keeper, IsAskedLaterByAPrimaryWhoseStandbyHasAnsweredSlowly) {
+TEST_F(RecordKeeper, IsAskedLaterByAPrimaryWhoseStandbyHasAnsweredSlowly) {
     publish("a", record(in_sync), " slow_answers=300:9 stalls=2:2000");
     EXPECT_EQ(outlook_without(b().node, view, policy).outage, policy.suspect_after + 300ms);
 }

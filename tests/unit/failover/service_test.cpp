@@ -489,6 +489,7 @@ TEST(ActionWithoutEffect, AndSoDoesOneWhoseRejoinIsUnfinished) {
         agent.turn();
         EXPECT_EQ(agent.status().sick == Sickness::not_serving, operation == "rejoin");
     }
+    agent.view.operation->has_all_commits = true;
     agent.view.operation->why = "the new clone does not work: the standby does not stream";
     agent.turn();
     EXPECT_EQ(agent.status().sick, Sickness::none);
