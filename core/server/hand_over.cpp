@@ -83,12 +83,19 @@ class HandOver {
         if (wanted) upstream_ = Upstream{wanted->str(), request_.slot};
     }
 
+    // As late as possible. Once the target has asked for promises, this node cannot simply start again.
+    Done verify_promotion_can_begin() {
+        if (request_.agents.nodes.empty()) co_return Result<void>{};
+        auto ready = co_await wait_for_agents(local_, request_.agents, request_.patience / 4);
+        if (ready) ready = co_await verify_replay_moves(target_, request_.patience / 4);
+        co_return ready;
+    }
+
     Detail stop() {
         co_await wait_for_cascade(target_, request_.cascading, request_.patience / 20);
         const auto consumers = co_await other_wal_consumers(local_, target_, request_.to);
         if (has_switched_segment_) co_await wait_for_new_segment(local_, target_, request_.patience / 10);
-        const auto awake = co_await wait_for_agents(local_, request_.agents, request_.patience / 4);
-        if (!awake) co_return fail(awake.error());
+        if (const auto ready = co_await verify_promotion_can_begin(); !ready) co_return fail(ready.error());
         if (request_.pause_clients) {
             const auto paused = co_await request_.pause_clients();
             if (!paused) co_return fail(paused.error());

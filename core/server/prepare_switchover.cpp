@@ -117,8 +117,25 @@ asio::awaitable<bool> switchover_in_progress(ServerConnection& old_primary, Serv
     co_return busy && busy->single() == "t";
 }
 
+Done verify_replay_moves(ServerConnection& standby, milliseconds timeout) {
+    const auto sql = fmt::format(
+        "SELECT pg_last_wal_replay_lsn(), pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn()"
+        " OR pg_is_wal_replay_paused() OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryApplyDelay' "
+        "OR ({}))",
+        startup_in_conflict);
+    const SystemClock clock;
+    std::optional<std::string> first;
+    for (const auto deadline = clock.now() + timeout; clock.now() < deadline;) {
+        const auto replay = co_await standby.get("read the replay position of", sql);
+        if (!replay) co_return fail(replay.error());
+        if (!first) first = replay->single();
+        if (replay->single() != first || replay->rows.at(0).at(1) == "t") co_return Result<void>{};
+        co_await pause_for(look_interval);
+    }
+    co_return fail(ErrorCode::refused, standby.called() + " does not replay its WAL, so its promotion would not end");
+}
+
 Done wait_for_agents(ServerConnection& primary, NeededAgents agents, milliseconds timeout) {
-    if (agents.nodes.empty()) co_return Result<void>{};
     const auto began = co_await primary.get("read the clock of", "SELECT pg_catalog.clock_timestamp()");
     if (!began) co_return fail(began.error());
     std::string sql = postgres::notify_sql();

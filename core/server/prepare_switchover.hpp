@@ -15,6 +15,10 @@ asio::awaitable<Result<void>> wait_for_replay(ServerConnection& standby, millise
 asio::awaitable<Result<std::string>> prepare_switchover(ServerConnection& primary, ServerConnection& target,
                                                         NodeName target_name, milliseconds timeout);
 
+// Error: refused, if the standby has WAL to replay but stands still for `timeout`, for no reason that its promotion
+// ends.
+asio::awaitable<Result<void>> verify_replay_moves(ServerConnection& standby, milliseconds timeout);
+
 // Wakes the agents, and waits until those have sent another statement. Error: refused, after `timeout`.
 asio::awaitable<Result<void>> wait_for_agents(ServerConnection& primary, NeededAgents agents, milliseconds timeout);
 

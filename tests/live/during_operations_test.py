@@ -4,6 +4,7 @@ import concurrent.futures
 import signal
 
 from local_cluster import LocalCluster
+from processes import signal_all
 from scenario import Scenario, main
 from two_nodes import WithEtcd, WithWitness
 from waiting import until
@@ -93,6 +94,20 @@ class Switchover(Scenario):
     def make_cluster(self):
         return LocalCluster().set_up()
 
+    def test_primary_is_not_stopped_for_a_target_that_does_not_replay(self):
+        primary = self.cluster.healthy()
+        self.wait_for_promises()
+        target = next(node for node in self.cluster if node is not primary)
+        postmaster = primary.postmaster()
+        startup = target.value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")
+        signal_all([startup], signal.SIGSTOP)
+        try:
+            refusal = self.cluster.pgcm(primary, "switchover", "--to", target.name, "--yes", seconds=120).expect(5)
+        finally:
+            signal_all([startup], signal.SIGCONT)
+        self.assertIn("does not replay", refusal.err)
+        self.assertEqual(self.cluster.healthy().postmaster(), postmaster)
+
     def test_primary_is_not_stopped_for_a_suspended_agent(self):
         cluster, primary = self.cluster, self.cluster.healthy()
         target, third = (node for node in cluster if node is not primary)
@@ -107,7 +122,7 @@ class Switchover(Scenario):
                 finally:
                     suspended.agent.send_signal(signal.SIGCONT)
                 self.assertIn(f"agent of {suspended.name} does not respond", " ".join(refusal.err.split()))
-                self.assertNotEqual(refusal.code, 0)
+                refusal.expect(5)
                 self.assertEqual(cluster.healthy().postmaster(), postmaster)
 
 
