@@ -143,6 +143,8 @@ class Agent {
     bool has_published_ = false;
     std::string told_;                                      // change_key() of the last turn that was told
     std::map<std::string, std::optional<Alert>> standing_;  // alerts, and reasons without one, of that turn
+    std::map<std::string, int> reason_counts_;              // how often each was logged since `reasons_counted_at_`
+    BootTime reasons_counted_at_{};
     AlertFilter alert_filter_;
     std::optional<HostChecks> host_checks_;          // empty where nothing is acted on
     std::optional<SlotKeeper> slot_keeper_;          // empty unless it acts, and stays for longer than one turn

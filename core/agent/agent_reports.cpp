@@ -53,9 +53,15 @@ void Agent::tell_changes(const TurnResult& result) {
     // The reasons would still be those of a cluster without a primary.
     const auto* local = result.view.local_node();
     const bool predates_promotion = local != nullptr && local->role != Role::primary && local->asked_at < promoted_at_;
+    // One that comes and goes with each probe would flood the log.
+    constexpr int most_repeats = 5;
+    if (result.view.at >= reasons_counted_at_ + 30s) {
+        reasons_counted_at_ = result.view.at;
+        reason_counts_.clear();
+    }
     for (const auto& reason : result.decision.reasons) {
         const auto id = key(name_of(reason.rule), reason.node);
-        if (!standing_.contains(id) && !predates_promotion)
+        if (!standing_.contains(id) && !predates_promotion && ++reason_counts_[id] <= most_repeats)
             around_.log.say(reason.rule == Rule::operation_running ? node::Level::debug : node::Level::info, "reason",
                             output::words(reason), keys("rule", name_of(reason.rule), reason.node));
         standing[id].reset();

@@ -174,7 +174,8 @@ asio::awaitable<void> NodeChecker::check_quickly(Role role) {
     // pg_control may have been read while it was written.
     is_problem_confirmed_ = !found.problem.empty() && !quick_.problem.empty();
     const auto period = is_problem_confirmed_ ? recheck_period : quick_recheck_period;
-    quick_due_at_ = clock_.now() + (found.problem.empty() ? quick_check_period : period);
+    quick_due_at_ =
+        clock_.now() + (found.problem.empty() && !found.is_checkpointer_suspended ? quick_check_period : period);
     quick_ = std::move(found);
 }
 
@@ -260,6 +261,11 @@ Alerts NodeChecker::alerts() const {
     if (is_problem_confirmed_)
         alerts.push_back(
             {AlertCode::start_would_fail, Severity::warning, config_.local, {{"message", quick_.problem}}});
+    if (quick_.is_checkpointer_suspended)
+        alerts.push_back({AlertCode::check_failed,
+                          Severity::warning,
+                          config_.local,
+                          {{"message", "its checkpointer is suspended"}}});
 
     // One for each code, as the status message has.
     for (const auto* group : {&of_node_, &of_files_})

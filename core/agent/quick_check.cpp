@@ -6,6 +6,7 @@
 #include <set>
 #include "node/child_call.hpp"
 #include "os/files.hpp"
+#include "os/server_processes.hpp"
 #include "postgres/password.hpp"
 #include "server/data_directory/own_address.hpp"
 #include "server/data_directory/structure.hpp"
@@ -18,6 +19,7 @@ constexpr milliseconds quick_check_timeout = 5s;
 
 constexpr std::string_view address_and_roles_sql = R"(SELECT name, setting FROM pg_settings
  WHERE name IN ('listen_addresses', 'port', 'unix_socket_directories') ORDER BY name;
+SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer';
 SELECT hashtext(string_agg(r::text, '' ORDER BY oid)) FROM pg_roles r WHERE rolreplication OR rolname = current_user;
 SELECT count(*) FROM pg_auth_members)";
 constexpr int first_with_parameter_grants = 150000;
@@ -80,6 +82,9 @@ boost::asio::awaitable<QuickCheck> run_quick_check(const config::Config& config,
             for (const auto& row : tables->front().rows)
                 address.emplace_back(row.at(0).value_or(""), row.at(1).value_or(""));
             for (const auto& table : *tables) found.fingerprint += table.single().value_or("") + " ";
+            const int checkpointer = std::stoi(tables->at(1).single().value_or("0"));
+            found.is_checkpointer_suspended =
+                is_suspended(checkpointer) && is_server_process(checkpointer, data.directory());
         }
     }
     session.close();

@@ -99,7 +99,7 @@ Output Failover::step(const Input& input) {
     // Together with the probes, so that an idle primary's agent wakes once in a scan_period, not again for each voter.
     if (lease_ && state_.serving_since && std::holds_alternative<ScanPeriodOver>(input.learned)) lease_->renew_all(now);
     use_lease(input.view, out);
-    void_misleading_record(input.random, out);
+    correct_record(input.random, out);
     if (std::holds_alternative<ScanPeriodOver>(input.learned) || is_first_turn) read_record(now, out);
     return out;
 }
@@ -188,6 +188,7 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
     turn.state = state_;  // beginning an action changes it
     turn.guard = guard_;
     has_turned_ = true;
+    track_own_promotion(turn.view);
     if (has_come_through(turn.view)) settle_what_helped(turn.decision);
     if (!busy_ && !is_outcome_unseen(turn.view)) settle_repeats(turn.decision);
     // A probe from before a repoint may show a stream from the candidate, while the node acknowledges to a primary.
@@ -362,6 +363,7 @@ void Failover::begin(Action action, BootTime now, Output& out) {
         began_at_ = now;
         state_.standby_verified = false;
         record_.verifying = state_.sync_record;
+        note_action_for_record(action.kind);
         if (action.kind == ActionKind::promote) {
             only_planned_ = state_.promotes && std::exchange(state_.promotes->only_planned, false);
             asked_for_ = false;

@@ -192,7 +192,9 @@ class Failover {
     void remember_unleased(const View& view);
 
     void read_record(BootTime now, Output& out);
-    void void_misleading_record(double random, Output& out);
+    void track_own_promotion(const View& view);
+    void note_action_for_record(ActionKind kind);
+    void correct_record(double random, Output& out);
     void write_record(SyncRecord record, double random, Output& out);
 
     const Policy policy_;
@@ -241,8 +243,11 @@ class Failover {
     std::optional<BootTime> inherited_unleased_;
     bool inheritance_judged_ = false;
 
+    // Of a candidate that has taken the third voter's promise from a node that was in sync.
+    enum class Attempt { none, elected, promoting, failed };
     struct RecordExchange {
         std::optional<RecordRequest> asking;
+        Attempt attempt = Attempt::none;
         bool write_has_failed = false;
         BootTime written_at{};                // or tried
         bool is_write_wanted = false;         // by a decision since the last answer

@@ -35,13 +35,36 @@ void Failover::read_record(BootTime now, Output& out) {
     out.record = record_.asking = RecordRequest{text, text, keeper_of(state_, policy_)};
 }
 
-// Whatever has become of the local server.
-void Failover::void_misleading_record(double random, Output& out) {
+// PROTOCOL.md, "Two nodes and a third vote", rule 9.
+void Failover::track_own_promotion(const View& view) {
+    if (state_.serving_since) record_.attempt = Attempt::none;
+    if (record_.attempt != Attempt::promoting || busy_ || view.host->looked_at < acted_at_) return;
+
+    if (view.host->process == Process::stopped && view.host->directory_role == DataDirectoryRole::standby)
+        record_.attempt = Attempt::failed;
+}
+
+// Any other action may create standby.signal, which then proves nothing.
+void Failover::note_action_for_record(ActionKind kind) {
+    if (kind == ActionKind::promote && record_.attempt != Attempt::none)
+        record_.attempt = Attempt::promoting;
+    else if (record_.attempt == Attempt::promoting)
+        record_.attempt = Attempt::none;
+}
+
+// Rules 6 and 9, which apply whatever has become of the local server.
+void Failover::correct_record(double random, Output& out) {
+    const auto& known = state_.sync_record;
+    const bool is_current =
+        state_.record_status == RecordStatus::current || state_.record_status == RecordStatus::written;
+    if (record_.attempt == Attempt::failed && is_current && known->primary == policy_.local &&
+        known->state == SyncState::out_of_sync)
+        write_record({.state = SyncState::in_sync, .term = known->term, .primary = *policy_.local}, random, out);
     if (state_.record_status != RecordStatus::lost) return;
 
     const auto shown = parse_sync_record(record_.shown, policy_.voter_names());
     if (shown && is_misleading(*shown, state_, policy_))
-        write_record({.term = state_.sync_record->term, .primary = *policy_.local}, random, out);
+        write_record({.term = known->term, .primary = *policy_.local}, random, out);
 }
 
 void Failover::write_record(SyncRecord record, double random, Output& out) {
@@ -53,6 +76,8 @@ void Failover::write_record(SyncRecord record, double random, Output& out) {
     } else {
         record.id = state_.sync_record->id;
         record.serial = state_.sync_record->serial + 1;
+        if (state_.sync_record->state == SyncState::in_sync && !state_.serving_since)
+            record_.attempt = Attempt::elected;
     }
 
     // It may be carried out at any later time, even if no answer comes.

@@ -95,9 +95,13 @@ void step_down(DecisionContext& context, const ServiceFault& fault, const NodeNa
     context.decision.fence_at = context.view.at;
 }
 
-// Commits wait for a standby that has all that was sent to it, so the fault is the sender's.
-std::optional<ServiceFault> sender_fault(const Observation& local, const View& view) {
+// Commits wait for a standby that has all that was sent to it, so the fault is the sender's. Or they wait for nobody,
+// because the checkpointer has not released them (FACTS.md 61).
+std::optional<ServiceFault> waiting_commits_fault(const Observation& local, const View& view) {
     constexpr milliseconds patience = 5s;
+    if (local.synchronous_standby_names == "" && local.commit_wait >= 2 * patience)
+        return ServiceFault{local.asked_at - 2 * patience, true, "",
+                            "its checkpointer does not release waiting commits"};
     if (!local.replicas || local.commit_wait < patience) return std::nullopt;
 
     for (const auto& node : view.nodes) {
@@ -119,8 +123,8 @@ void track_commits(State& state, const View& view) {
     }
     const auto before = state.last_commit;
     for (const auto& node : view.nodes) state.last_commit = std::max(state.last_commit, node.last_commit);
-    // Those that wait for a WAL sender are committed, but not acknowledged.
-    if (before != 0 && state.last_commit > before && !sender_fault(*view.local_node(), view))
+    // Those that wait are committed, but not acknowledged.
+    if (before != 0 && state.last_commit > before && !waiting_commits_fault(*view.local_node(), view))
         state.committed_at = view.at;
 }
 
@@ -154,7 +158,7 @@ std::optional<ServiceFault> service_fault(const View& view) {
     const auto* local = view.local_node();
     if (local == nullptr || !view.host) return std::nullopt;
 
-    auto fault = view.host->service_fault ? view.host->service_fault : sender_fault(*local, view);
+    auto fault = view.host->service_fault ? view.host->service_fault : waiting_commits_fault(*local, view);
     if (local->reach != Reach::accepting) {
         if (view.host->process != Process::running) return std::nullopt;
         const bool is_silent = local->reach != Reach::rejecting || local->sqlstate == cannot_connect_now;

@@ -57,6 +57,8 @@ std::optional<std::uint64_t> start_ticks(int pid);
 std::optional<int> parent_process(int pid);
 // Ended, but not reaped by its parent: kill(pid, 0) still finds it, and so does a starting postmaster.
 bool is_zombie(int pid);
+// By a signal or a debugger. False on Windows.
+bool is_suspended(int pid);
 // It was forked and has run no program since, which is true of every process of a server but the postmaster.
 bool is_forked_child(int pid);
 // This process of a server waits for a client's TLS handshake or startup packet (FACTS.md 65). False on Windows.

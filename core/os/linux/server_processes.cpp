@@ -164,6 +164,11 @@ bool is_zombie(int pid) {
     return StatFields{pid}.field(0) == "Z";
 }
 
+bool is_suspended(int pid) {
+    const StatFields stat{pid};
+    return stat.field(0) == "T" || stat.field(0) == "t";
+}
+
 bool is_forked_child(int pid) {
     constexpr std::size_t flags_field = 6;
     constexpr unsigned forked_without_exec = 0x40;  // the kernel's PF_FORKNOEXEC

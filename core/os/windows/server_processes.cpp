@@ -85,6 +85,10 @@ std::optional<int> parent_process(int pid) {
     return parent;
 }
 
+bool is_suspended(int /*pid*/) {
+    return false;
+}
+
 bool is_zombie(int /*pid*/) {
     return false;
 }

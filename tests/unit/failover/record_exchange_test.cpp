@@ -1,4 +1,6 @@
 // What an agent asks of the third voter, and which of its answers it trusts.
+#include <deque>
+
 #include "two_nodes.hpp"
 
 namespace pgcm::failover::record_exchange_test {
@@ -104,6 +106,93 @@ TEST_F(RecordExchange, AFormerPrimaryVoidsARecordThatWasSetBack) {
     EXPECT_FALSE(voids(record(out_of_sync), record(unverified, "b", 5, 2)));
     EXPECT_FALSE(voids(record(out_of_sync), record(in_sync, "b", 6, 2)));
     EXPECT_FALSE(voids(record(out_of_sync), record(in_sync, "a", 5, 4)));
+}
+
+struct FailedPromotion : RecordExchange {
+    Action promotion;
+
+    // a is a standby, and b was the primary.
+    void promote_after(const SyncRecord& before) {
+        a() = standby("a");
+        a().upstream.reset();
+        a().vote.emplace();
+        view.witnesses[0].vote.emplace();
+        lose(b());
+        view.host->process = Process::running;
+        state.last_primary = called("b");
+        know(before);
+        agent.emplace(policy, state);
+        learn(NodeSeen{});
+        std::deque outputs{last};
+        for (auto stored = to_string(before); !begins(ActionKind::promote); outputs.pop_front()) {
+            ASSERT_FALSE(outputs.empty());
+            answer(outputs.front(), stored, outputs);
+        }
+        promotion = *last.begin;
+    }
+    // As the disk, the voters and the server would.
+    void answer(const Output& output, std::string& stored, std::deque<Output>& outputs) {
+        const auto tell = [&](Learned learned) {
+            if (!begins(ActionKind::promote)) outputs.push_back(learn(std::move(learned)));
+        };
+        if (output.record && !output.record->replacement.empty()) stored = output.record->replacement;
+        if (output.record) tell(RecordReplied{stored});
+        if (output.state) tell(StateWritten{});
+        if (output.lease_file && output.lease_file->awaited) tell(LeaseFileWritten{});
+        for (const auto& request : output.ask) {
+            VoterAnswer vote;
+            vote.held = true;
+            vote.promised = request.ask.term;
+            tell(VoterReplied{request, vote, {}, view.at});
+        }
+        if (output.begin) {
+            a().synchronous_standby_names = output.begin->value;
+            tell(ActionEnded{*output.begin});
+        }
+        if (!output.look_now) return;
+        pass(1ms);
+        tell(NodeSeen{});
+    }
+    void fail() {
+        view.at += 1ms;
+        learn(ActionEnded{promotion, Error{ErrorCode::timeout, "it has exited", {}}});
+    }
+    bool gives_back(Process process, DataDirectoryRole directory) {
+        lose(a(), Reach::refused);
+        view.host->process = process;
+        view.host->directory_role = directory;
+        return learn(NodeSeen{}).record && written().state == in_sync;
+    }
+};
+
+TEST_F(FailedPromotion, LetsTheOtherNodeBeElectedOnceItIsProven) {
+    promote_after(record(in_sync, "b"));
+    pass(1ms);
+    EXPECT_FALSE(gives_back(Process::stopped, DataDirectoryRole::standby)) << "it still runs";
+    fail();
+    EXPECT_FALSE(gives_back(Process::stopped, DataDirectoryRole::standby)) << "an old inspection";
+    pass(0ms);
+    EXPECT_FALSE(gives_back(Process::running, DataDirectoryRole::standby));
+    ASSERT_TRUE(gives_back(Process::stopped, DataDirectoryRole::standby));
+    EXPECT_FALSE(learn(RecordReplied{}).record);
+    EXPECT_TRUE(show(*agent->state().sync_record).record) << "it tries again";
+    EXPECT_FALSE(accept().record);
+}
+
+TEST_F(FailedPromotion, DoesNotIfTheServerMayHaveCommitted) {
+    for (const auto process : {Process::stopped, Process::running}) {
+        promote_after(record(in_sync, "b"));
+        fail();
+        pass(1ms);
+        EXPECT_FALSE(gives_back(process, DataDirectoryRole::primary));
+        if (last.begin) end_action();
+        EXPECT_FALSE(gives_back(Process::stopped, DataDirectoryRole::standby));
+    }
+
+    promote_after(record(out_of_sync, "a"));
+    fail();
+    pass(1ms);
+    EXPECT_FALSE(gives_back(Process::stopped, DataDirectoryRole::standby));
 }
 
 TEST_F(RecordExchange, IsNoneWithoutAdaptiveDurabilityOrANode) {

@@ -301,6 +301,16 @@ TEST_F(FailingPrimary, OnlySomeErrorsShowDamage) {
     EXPECT_FALSE(service_fault(view));
 }
 
+TEST_F(FailingPrimary, CommitsThatWaitForNoStandbyAreAFault) {
+    b().commit_wait = 10s;
+    EXPECT_FALSE(service_fault(view));
+    b().synchronous_standby_names = "";
+    EXPECT_TRUE(service_fault(view).value().is_silent);
+    EXPECT_EQ(service_fault(view)->since, b().asked_at - 10s);
+    b().commit_wait = 9999ms;
+    EXPECT_FALSE(service_fault(view));
+}
+
 TEST_F(FailingPrimary, AWalSenderThatSendsNothingIsAFault) {
     b().replicas = {{"c", {}, "streaming", "quorum", c().received, {}, {}}};
     b().written = Lsn{c().received->value + 1};
