@@ -7,6 +7,7 @@
 
 #include "postgres/role_settings.hpp"
 #include "postgres/witness_record.hpp"
+#include "server/local_server.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -205,7 +206,8 @@ Voter::Voter(asio::any_io_executor executor, postgres::Resolver& resolver, const
       conninfo_(std::move(conninfo)),
       terms_(std::move(terms)),
       look_(look(terms_)),
-      session_(executor, resolver) {
+      session_(std::make_unique<Session>(executor, resolver)),
+      spare_(std::make_unique<Session>(executor, resolver)) {
     conninfo_.set("application_name", postgres::session_name(terms_.self));
 }
 
@@ -217,10 +219,10 @@ asio::awaitable<postgres::Answer<void>> Voter::connect(milliseconds timeout) {
 
     if (is_unreachable_ && clock_.now() < held_until_) {
         const auto shorter = std::clamp(2 * answer_took_, timeout / 5, timeout);
-        auto opened = co_await session_.connect(conninfo_, shorter, postgres::Delay::waits);
+        auto opened = co_await session_->connect(conninfo_, shorter, postgres::Delay::waits);
         if (opened || opened.error().reach != Reach::stalled) co_return opened;
     }
-    co_return co_await session_.connect(conninfo_, timeout, postgres::Delay::waits);
+    co_return co_await session_->connect(conninfo_, timeout, postgres::Delay::waits);
 }
 
 asio::awaitable<postgres::Answer<void>> Voter::open(milliseconds timeout) {
@@ -229,10 +231,14 @@ asio::awaitable<postgres::Answer<void>> Voter::open(milliseconds timeout) {
     promised_ = 0;
     auto opened = co_await connect(timeout);
     is_unreachable_ = !opened && opened.error().reach == Reach::silent;
+    if (!opened && opened.error().reach == Reach::rejecting && std::exchange(is_spare_ready_, false)) {
+        session_.swap(spare_);
+        co_return postgres::Answer<void>{};
+    }
     if (!opened && opened.error().sqlstate == postgres::too_many_connections) {
         auto aside = conninfo_;
         aside.set("replication", "database");  // takes none of max_connections (FACTS.md 10)
-        opened = co_await session_.connect(std::move(aside), timeout);
+        opened = co_await session_->connect(std::move(aside), timeout);
     }
     co_return opened;
 }
@@ -240,7 +246,7 @@ asio::awaitable<postgres::Answer<void>> Voter::open(milliseconds timeout) {
 // Precedes a session's first statement, so that no lock outlives this agent's silence. It is committed, because an
 // error in the rest would undo the setting but not the locks.
 std::string Voter::idle_limit_sql() const {
-    if (ends_by_itself_ || session_.server_version() < has_idle_timeout) return {};
+    if (ends_by_itself_ || session_->server_version() < has_idle_timeout) return {};
     return fmt::format("BEGIN; SET idle_session_timeout = {}; COMMIT;", terms_.idle.count());
 }
 
@@ -248,7 +254,7 @@ std::string Voter::idle_limit_sql() const {
 // counts is that it said nothing for a ttl while we looked.
 void Voter::watch_silence(const postgres::Table& table) {
     const auto& row = table.rows.front();
-    if (session_.server_version() >= has_idle_timeout || row.size() < 9 || !row[7] || !row[8]) return silent_.reset();
+    if (session_->server_version() >= has_idle_timeout || row.size() < 9 || !row[7] || !row[8]) return silent_.reset();
     if (!silent_ || silent_->pid != *row[7] || silent_->since != *row[8])
         silent_ = SilentSession{*row[7], *row[8], clock_.now()};
 }
@@ -259,7 +265,7 @@ Result<void> Voter::reserve_server(const postgres::Table& look) {
     is_duplicate_ = !terms_.servers->reserve(server, this, clock_.now(), terms_.ttl);
     if (!is_duplicate_) return {};
 
-    session_.close();
+    session_->close();
     return fail("its address leads to the server of another voter", "pgcm alter --addresses NODE=HOST...");
 }
 
@@ -274,32 +280,47 @@ std::string Voter::statement(const failover::VoterQuestion& ask) {
     if (terms_.looks_only) return "SELECT pg_is_in_recovery();" + look_;
     const bool ends_silent = silent_ && clock_.now() - silent_->first_seen >= terms_.ttl;
     const bool tells = ask.tell || ask.term > promised_;
-    if (ask.kind == failover::QuestionKind::renew && !tells && !ends_silent) return session_.planned_once(look_);
+    if (ask.kind == failover::QuestionKind::renew && !tells && !ends_silent) return session_->planned_once(look_);
     return voter_sql(ask, terms_, ends_silent ? silent_ : std::nullopt);
+}
+
+asio::awaitable<void> Voter::keep_spare(milliseconds timeout) {
+    for (;;) {
+        const milliseconds period = is_spare_ready_ ? 10s : 2s;
+        co_await server::pause_for(period);
+        is_spare_ready_ = false;
+        if (session_->connected())
+            spare_->close();
+        else if (spare_->connected())
+            (void)co_await spare_->query("SELECT", timeout, postgres::Delay::waits);
+        else
+            (void)co_await spare_->connect(conninfo_, timeout);
+        is_spare_ready_ = spare_->connected();
+    }
 }
 
 asio::awaitable<void> Voter::warm_up(milliseconds timeout) {
     if (const auto opened = co_await open(timeout); !opened) co_return;
     std::string sql = idle_limit_sql() + look_;
-    const auto answered = co_await session_.query(std::move(sql), timeout);
+    const auto answered = co_await session_->query(std::move(sql), timeout);
     ends_by_itself_ = answered.has_value();
 }
 
 asio::awaitable<Result<failover::VoterAnswer>> Voter::ask(failover::VoterQuestion ask, milliseconds timeout) {
     const auto began = clock_.now();
     auto give_up_at = began + timeout;
-    if (!session_.connected()) {
+    if (!session_->connected()) {
         const auto opened = co_await open(timeout);
         if (!opened) co_return fail(postgres::to_error(opened.error(), "no session"));
         // On a slow network the login has used up the timeout. Half of its six round trips are enough for the question.
         give_up_at = std::max(give_up_at, clock_.now() + (clock_.now() - began) / 2);
     }
     std::string sql = idle_limit_sql() + statement(ask);
-    auto tables = co_await session_.query(std::move(sql), left(give_up_at), postgres::Delay::waits);
+    auto tables = co_await session_->query(std::move(sql), left(give_up_at), postgres::Delay::waits);
     ends_by_itself_ = ends_by_itself_ || tables.has_value();
     promised_ = 0;
     if (!tables) {
-        if (tables.error().reach != Reach::stalled) session_.close();
+        if (tables.error().reach != Reach::stalled) session_->close();
         co_return fail(postgres::to_error(tables.error(), "no answer"));
     }
     if (tables->empty() || tables->back().rows.empty()) co_return fail("could not parse the voter's response");
@@ -311,7 +332,7 @@ asio::awaitable<Result<failover::VoterAnswer>> Voter::ask(failover::VoterQuestio
         held_until_ = began + terms_.ttl;
         answer_took_ = to_ms(clock_.now() - began);
     }
-    if (answer && session_.server_version() >= has_idle_timeout) answer->idle_limit = terms_.idle;
+    if (answer && session_->server_version() >= has_idle_timeout) answer->idle_limit = terms_.idle;
     if (!answer || !terms_.looks_only) co_return answer;
     const auto recovery = tables->at(tables->size() - 2).single();
     co_return supposed(std::move(*answer), ask, terms_, recovery == "t");

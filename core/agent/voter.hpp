@@ -58,8 +58,10 @@ class Voter : public VoterLink {
     asio::awaitable<Result<failover::VoterAnswer>> ask(failover::VoterQuestion ask, milliseconds timeout) override;
     // Logs in and loads the server's caches, so that the next question is answered sooner. Takes no lock.
     asio::awaitable<void> warm_up(milliseconds timeout) override;
-    bool is_connected() const override { return session_.connected(); }
-    void close() override { session_.close(); }
+    bool is_connected() const override { return session_->connected(); }
+    void close() override { session_->close(); }
+    // Keeps a session for the case that the server admits no new one when the vote is needed. Runs until cancelled.
+    asio::awaitable<void> keep_spare(milliseconds timeout);
 
   private:
     asio::awaitable<postgres::Answer<void>> open(milliseconds timeout);
@@ -74,7 +76,8 @@ class Voter : public VoterLink {
     postgres::Conninfo conninfo_;
     VoterTerms terms_;
     std::string look_;
-    postgres::Session session_;
+    std::unique_ptr<postgres::Session> session_, spare_;
+    bool is_spare_ready_ = false;
     std::optional<SilentSession> silent_;
     bool ends_by_itself_ = false;  // idle_session_timeout is set
     bool is_duplicate_ = false;    // its server has answered for another voter

@@ -45,6 +45,8 @@ VoterSessions::VoterSessions(asio::any_io_executor executor, const config::Confi
             link = std::make_unique<EtcdVoter>(resolver_, clock_, config_.lease.etcd, name, terms);
         connections_.push_back(std::unique_ptr<Connection>(
             new Connection{std::move(link), asio::steady_timer(executor_, asio::steady_timer::time_point::max())}));
+        if (witness != config_.witnesses.end() && !looks_only)
+            connections_.back()->witness = dynamic_cast<Voter*>(connections_.back()->voter.get());
     }
 }
 
@@ -55,6 +57,10 @@ void VoterSessions::start() {
     };
     for (std::size_t i = 0; i < connections_.size(); ++i)
         asio::co_spawn(executor_, serve(i), asio::bind_cancellation_slot(connections_[i]->cancel.slot(), ended));
+    for (const auto& connection : connections_)
+        if (connection->witness != nullptr)
+            asio::co_spawn(executor_, connection->witness->keep_spare(config_.policy.probe_timeout),
+                           asio::bind_cancellation_slot(connection->cancel_spare.slot(), ended));
 }
 
 void VoterSessions::ask(std::size_t voter, const failover::VoterQuestion& ask) {
@@ -78,6 +84,7 @@ void VoterSessions::stop() {
         connection->voter->close();
         connection->news.cancel();
         connection->cancel.emit(asio::cancellation_type::terminal);
+        connection->cancel_spare.emit(asio::cancellation_type::terminal);
     }
 }
 

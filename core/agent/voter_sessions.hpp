@@ -37,6 +37,8 @@ class VoterSessions {
         std::optional<failover::VoterQuestion> next{};
         bool is_warming_up = false;
         asio::cancellation_signal cancel{};
+        Voter* witness = nullptr;  // the same, if it is one: there the role cannot log in as a WAL sender
+        asio::cancellation_signal cancel_spare{};
     };
     asio::awaitable<void> serve(std::size_t voter);
     asio::awaitable<void> hold_open(Connection& connection);

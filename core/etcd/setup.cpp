@@ -130,7 +130,8 @@ asio::awaitable<Result<void>> check_each_endpoint(const config::Config& config) 
 asio::awaitable<Result<std::vector<std::string>>> usable_unlisted_members(const config::Config& config) {
     std::vector<std::string> usable;
     Session session(config);
-    const auto members = co_await session.store.members(session.deadline);
+    auto members = co_await session.store.members(session.deadline);
+    if (members) std::erase_if(*members, [](const Member& member) { return member.client_urls.empty(); });
     const auto& listed = config.lease.etcd.endpoints;
     // As many endpoints as members are taken for other names of them.
     if (!members || members->size() <= listed.size()) co_return usable;

@@ -194,8 +194,8 @@ asio::awaitable<Answer<std::vector<Member>>> Store::members(BootTime deadline) {
         using Urls = std::vector<std::string>;
         std::vector<Member> voting;
         for (const auto& member : response->body.at("members"))
-            if (member.contains("clientURLs") && !member.value("isLearner", false))
-                voting.push_back({member.at("clientURLs").get<Urls>(), member.value("peerURLs", Urls{})});
+            if (!member.value("isLearner", false))
+                voting.push_back({member.value("clientURLs", Urls{}), member.value("peerURLs", Urls{})});
         co_return voting;
     } catch (const std::exception&) {
         co_return invalid_response();

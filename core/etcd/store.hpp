@@ -46,6 +46,7 @@ struct Update {
 
 struct Member {
     std::vector<std::string> client_urls, peer_urls;  // as advertised
+    bool operator==(const Member&) const = default;
 };
 
 struct Updated {
@@ -77,7 +78,7 @@ class Store {
     // Such as NOSPACE, with which etcd answers reads but refuses writes. Empty: none, or etcd does not tell.
     asio::awaitable<std::string> alarm(BootTime deadline);
 
-    // Those that have started and vote.
+    // Those that vote. One that has never started has no client URL.
     asio::awaitable<Answer<std::vector<Member>>> members(BootTime deadline);
 
     const config::EtcdEndpoint& endpoint() const { return client_.endpoint(); }

@@ -22,6 +22,8 @@ namespace {
 constexpr milliseconds promotion_time = 350ms;
 constexpr int round_trips_per_failover = 20;
 constexpr int round_trips_to_continue_alone = 4;
+// It may lose its leader too: an election, and the timeout of a write that was sent before.
+constexpr milliseconds etcd_recovery_time = 4s;
 
 bool uses_promises(const View& view, const Policy& policy) {
     return std::ranges::any_of(view.nodes, [&](const Observation& node) {
@@ -166,6 +168,8 @@ class LossAnalysis {
     void add_delays(const Observation& lost) {
         outlook_.delays = delays_without(lost, view_, policy_);
         for (const auto& delay : outlook_.delays) *outlook_.outage += delay.added;
+        const auto is_lost = [&](const EtcdMember& member) { return lost_.contains(member.host); };
+        if (std::ranges::any_of(view_.placement.etcd, is_lost)) *outlook_.outage += etcd_recovery_time;
     }
 
     bool is_first_standby() const {

@@ -73,6 +73,17 @@ std::optional<Alert> failover_alert(const Observation& primary, const View& view
     return Alert{AlertCode::failover_impossible, Severity::warning, primary.node, std::move(facts)};
 }
 
+// An etcd that does not answer at all has its own alert.
+std::optional<Alert> etcd_member_alert(const View& view) {
+    const auto down = std::ranges::find_if(view.placement.etcd, &EtcdMember::is_down);
+    const auto* etcd = view.find_voter(NodeName::make(first_etcd_voter).value());
+    if (down == view.placement.etcd.end() || etcd == nullptr || etcd->reach != Reach::accepting) return std::nullopt;
+    return Alert{AlertCode::check_failed,
+                 Severity::warning,
+                 etcd->node,
+                 {{"message", "its member at " + down->host + " is down, or apart from the others"}}};
+}
+
 // The first rule that admits a client on the primary only, or rejects it on the standby only.
 Facts hba_difference(const Observation& standby, const Observation& primary) {
     if (!standby.hba_rules || !primary.hba_rules) return {};
@@ -125,6 +136,7 @@ Alerts assess_readiness(const View& view, const Policy& policy) {
             alerts.push_back({AlertCode::maintenance, Severity::notice, node->node, {{"why", member->maintenance}}});
     }
 
+    if (auto alert = etcd_member_alert(view)) alerts.push_back(std::move(*alert));
     if (auto alert = unfinished_operation(view, policy.instance)) alerts.push_back(std::move(*alert));
     const auto serving = primaries(view, cluster_system(view));
     if (serving.size() != 1) return alerts;

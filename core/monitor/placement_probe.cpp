@@ -71,9 +71,11 @@ class HostList {
 asio::awaitable<void> PlacementProbe::observe() {
     if (clock_.now() < due_at_) co_return;
     due_at_ = clock_.now() + period;
-    if (clock_.now() >= names_due_at_) {
+    const bool are_names_due = clock_.now() >= names_due_at_;
+    const auto known = members_;
+    if (config_.lease.etcd.votes > 0 && (are_names_due || is_shared_)) co_await list_members();
+    if (are_names_due || members_ != known) {
         names_due_at_ = clock_.now() + names_period;
-        if (config_.lease.etcd.votes > 0) co_await list_members();
         co_await resolve_hosts();
     }
 
@@ -88,16 +90,17 @@ asio::awaitable<void> PlacementProbe::observe() {
     std::ranges::for_each(config_.nodes, place);
     std::ranges::for_each(config_.witnesses, place);
 
-    bool is_shared = false;
+    is_shared_ = false;
     for (const auto& member : members_) {
-        const auto& url = member.client_urls.front();
+        const bool has_started = !member.client_urls.empty();
+        const auto& url = (has_started ? member.client_urls : member.peer_urls).front();
         const auto host = hosts.add(url, names_of(addresses_of(member.client_urls, member.peer_urls)));
-        is_shared = is_shared || std::ranges::count(config_.policy.voter_names(), host, &NodeName::str) > 0;
-        found.etcd.push_back({host, !endpoint_of(member).empty()});
+        is_shared_ = is_shared_ || std::ranges::count(config_.policy.voter_names(), host, &NodeName::str) > 0;
+        found.etcd.push_back({host, !endpoint_of(member).empty(), !has_started});
     }
     // Elsewhere no member is lost together with a voter, and one that is silent would only delay each command.
     std::vector<asio::awaitable<void>> probes;
-    for (std::size_t i = 0; is_shared && i < members_.size(); ++i)
+    for (std::size_t i = 0; is_shared_ && i < members_.size(); ++i)
         if (found.etcd[i].is_endpoint) probes.push_back(probe_member(endpoint_of(members_[i]), found.etcd[i]));
     co_await all_of(std::move(probes));
     latest_ = std::move(found);
@@ -108,7 +111,7 @@ asio::awaitable<void> PlacementProbe::list_members() {
     auto& store = store_for("");
     auto listed = co_await store.members(clock_.now() + config_.policy.probe_timeout);
     if (listed) members_ = std::move(*listed);
-    std::erase_if(members_, [](const etcd::Member& member) { return member.client_urls.empty(); });
+    std::erase_if(members_, [](const etcd::Member& member) { return member == etcd::Member{}; });
     if (!members_.empty()) co_return;
     for (const auto& url : config_.lease.etcd.endpoints) members_.emplace_back().client_urls.push_back(url);
 }
@@ -144,6 +147,11 @@ asio::awaitable<void> PlacementProbe::resolve(std::string host) {
 asio::awaitable<void> PlacementProbe::probe_member(std::string endpoint, EtcdMember& member) {
     const auto snapshot = co_await store_for(endpoint).read(clock_.now() + config_.policy.probe_timeout);
     member.is_down = !snapshot;
+    if (!snapshot) co_return;
+
+    // One that has lost its data may have returned as an etcd of its own.
+    const auto theirs = co_await store_for(endpoint).members(clock_.now() + config_.policy.probe_timeout);
+    member.is_down = theirs && theirs->size() < members_.size();
 }
 
 PlacementProbe::Names PlacementProbe::names_of(const std::vector<Address>& addresses) const {

@@ -34,6 +34,7 @@ class PlacementProbe {
     postgres::Resolver& resolver_;
     const Clock& clock_;
     BootTime due_at_{}, names_due_at_{};
+    bool is_shared_ = false;  // a member is on the host of a voter
     std::vector<etcd::Member> members_;
     std::map<std::string, Names> names_;         // by host, with its addresses
     std::map<std::string, etcd::Store> stores_;  // by endpoint; "" has all

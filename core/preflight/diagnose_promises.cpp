@@ -65,7 +65,7 @@ void check_strictness(PreflightContext& context) {
         context.raise(
             sync_count_low, warning, {},
             {{"count", std::int64_t{least}}, {"needed", nodes - least}, {"nodes", nodes}, {"wanted", minority}});
-    if (context.standbys() > least) return;
+    if (context.standbys() > least || policy.sync_adaptive) return;
     context.raise(sync_strict_short, context.standbys() < least ? critical : warning, {},
                   {{"standbys", std::int64_t{context.standbys()}}, {"wanted", std::int64_t{least}}});
 }

@@ -33,6 +33,31 @@ class SharedHosts(Scenario):
         cluster.pgcm(primary, "elect", "--without", "p1").expect(5)
 
 
+class BrokenEtcd(Scenario):
+    def make_cluster(self):
+        return LocalCluster(EtcdOnTheNodes()).set_up(2)
+
+    def wait_for_tolerance(self, hosts):
+        primary = self.cluster.primary()
+        until(lambda: self.cluster.pgcm(primary, "status").out, lambda: {hosts} == {
+            status["guarantee"]["tolerated_failures"]
+            for status in (self.cluster.status(primary), primary.get("/status")[1])})
+
+    def test_1_member_that_never_started_counts_for_the_quorum(self):
+        self.wait_for_tolerance(1)
+        self.assertNotIn("sync_strict_short", self.cluster.pgcm(self.cluster.primary(), "config", "check").out)
+        etcd = self.cluster.etcd
+        added = etcd.ctl("member", "add", "e4", f"--peer-urls=http://{self.cluster.subnet}.4:2380").expect(0)
+        self.wait_for_tolerance(0)
+        etcd.ctl("member", "remove", added.out.split()[1]).expect(0)
+        self.wait_for_tolerance(1)
+
+    def test_2_member_that_returns_alone_does_not(self):
+        self.cluster.etcd.members[2].kill()
+        self.addCleanup(Etcd([f"{self.cluster.subnet}.3"]).remove)
+        self.wait_for_tolerance(0)
+
+
 class WitnessOnANode(Scenario):
     def make_cluster(self):
         return LocalCluster().set_up(2)

@@ -43,6 +43,13 @@ class Unusable(WithWitness):
         with self.changed("ALTER ROLE pgcm NOLOGIN", "ALTER ROLE pgcm LOGIN"):
             until("the agent says so", lambda: self.standby.get("/status")[1]["guarantee"]["tolerated_failures"] == 0)
 
+    def test_full_witness_still_gives_its_vote(self):
+        until("the standby has a session in reserve", lambda: self.third_voter.psql(
+            f"SELECT 1 FROM pg_stat_activity WHERE application_name = 'pgcm/{self.standby.name}'"))
+        with self.changed("ALTER DATABASE pgcm CONNECTION LIMIT 1", "ALTER DATABASE pgcm CONNECTION LIMIT -1"):
+            self.assert_fails_over()
+        self.assert_recovers()
+
     def test_pg_hba_rejects_new_logins(self):
         rules = self.third_voter.data / "pg_hba.conf"
         before = rules.read_text()

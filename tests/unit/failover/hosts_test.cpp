@@ -62,6 +62,28 @@ TEST_F(SharedHosts, EtcdNeedsAnEndpointUnlessAProxyIsInFront) {
     EXPECT_TRUE(has_etcd_without({"a"}));
 }
 
+TEST_F(SharedHosts, AMemberThatIsDownIsNamedWhileEtcdAnswers) {
+    const auto alerts = [&] {
+        return std::ranges::count(assess_readiness(view, policy), called("etcd"), &Alert::node);
+    };
+    EXPECT_EQ(alerts(), 0);
+    members.push_back({"x", false, true});
+    EXPECT_EQ(alerts(), 1);
+    EXPECT_EQ(tolerance(), 0);
+    lose(view.witnesses[0]);
+    EXPECT_EQ(alerts(), 0);
+    view.witnesses.clear();
+    EXPECT_EQ(alerts(), 0);
+}
+
+TEST(SharedHost, MayTakeTheLeaderOfEtcdWithIt) {
+    WatchedCluster cluster{cluster_of(0b111, 1, {called("etcd")})};
+    cluster.view.placement.etcd = {{"x"}, {"b"}, {"c"}};
+    EXPECT_EQ(outlook_without(called("a"), cluster.view, cluster.policy).outage, 850ms);
+    cluster.view.placement.etcd[0].host = "a";
+    EXPECT_EQ(outlook_without(called("a"), cluster.view, cluster.policy).outage, 4850ms);
+}
+
 TEST(SharedHost, OfThePrimaryAndAnotherVoterRaisesAnAlertUnlessItIsATrial) {
     WatchedCluster cluster;
     cluster.view.placement.hosts["b"] = "a";
