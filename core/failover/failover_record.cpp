@@ -40,7 +40,9 @@ void Failover::track_own_promotion(const View& view) {
     if (state_.serving_since) record_.attempt = Attempt::none;
     if (record_.attempt != Attempt::promoting || busy_ || view.host->looked_at < acted_at_) return;
 
-    if (view.host->process == Process::stopped && view.host->directory_role == DataDirectoryRole::standby)
+    if (view.host->directory_role != DataDirectoryRole::standby)
+        record_.attempt = Attempt::none;
+    else if (view.host->process == Process::stopped)
         record_.attempt = Attempt::failed;
 }
 

@@ -195,8 +195,10 @@ class LossAnalysis {
         for (const auto& candidate : election.candidates)
             if (candidate.eligible) check_candidate(*view_.find(candidate.node), after, state);
 
-        // The election waits for an agent that is gone, and a timer adds its period.
+        // The election waits for an agent that is gone, and a timer adds its period. A standby that rejects this probe
+        // may still be a candidate to the agents.
         const auto is_prompt = [&](const Observation& node) {
+            if (node.reach == Reach::rejecting && is_named(node, primary_)) return false;
             return !accepts_as(Role::standby, node) || (has_agent(node, view_, policy_) && !node.timer_run);
         };
         if (!std::ranges::all_of(view_.nodes, is_prompt)) return;

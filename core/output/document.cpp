@@ -80,6 +80,9 @@ static void fields(JsonFields& f, Word& word) {
     f.rare("abstains", word.abstains);
     f.rare("stalls", word.stalls);
     f.rare("record", word.record);
+    f.rare("keeper", word.keeper);
+    f.rare("record_fails", word.record_fails);
+    f.rare("stalls_end", word.stalls_end);
     f.rare("restarted", word.remedies.restart);
     f.rare("replaced", word.remedies.failover);
 }

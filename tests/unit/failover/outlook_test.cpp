@@ -385,6 +385,16 @@ TEST(Outlook, WithoutPromisesStrictModeToleratesNoSecondFault) {
     EXPECT_FALSE(is_strict_without_promises(cluster.view, cluster.policy));
 }
 
+TEST(Outlook, StatesNoTimeBesideAStandbyThatOnlyTheAgentsSee) {
+    Cluster cluster{cluster_of(0b11111, 2)};
+    cluster.lose(cluster.c());
+    EXPECT_EQ(cluster.without("a"), "b 850");
+    cluster.c().reach = Reach::rejecting;
+    EXPECT_EQ(cluster.without("a"), "b");
+    cluster.stop_streaming(cluster.c());
+    EXPECT_EQ(cluster.without("a"), "b 850");
+}
+
 TEST(Outlook, AnOpenSessionProvesNoNewLogin) {
     for (const auto* rejecting : {"a", "c", "w"}) {
         Cluster cluster{cluster_of(0b111, 1, {called("w")})};

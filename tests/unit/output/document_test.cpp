@@ -16,8 +16,8 @@ using Json = nlohmann::ordered_json;
 
 // A field that is added to a noun does not compile here until it is in its document, and in document_samples.hpp.
 [[maybe_unused]] void all_fields() {
-    [[maybe_unused]] const auto& [v1, v2, v3, v4, v5, v6, v7, v8, v9, v10, v11] = View{};
-    [[maybe_unused]] const auto& [f1, f2, f3, f4, f5, f6, f7, f8, f9] = OperationFile{};
+    [[maybe_unused]] const auto& [v1, v2, v3, v4, v5, v6, v7, v8, v9, v10, v11, v12] = View{};
+    [[maybe_unused]] const auto& [f1, f2, f3, f4, f5, f6, f7, f8, f9, f10] = OperationFile{};
     [[maybe_unused]] const auto& [g1, g2, g3, g4] = Copied{};
     [[maybe_unused]] const auto& [h1, h2, h3, h4, h5, h6, h7, h8, h9, h10, h11, h12, h13, h14, h15, h16, h17, h18,
                                   h19] = LocalHost{};
@@ -35,13 +35,13 @@ using Json = nlohmann::ordered_json;
     [[maybe_unused]] const auto& [s1, s2, s3, s4, s5, s6, s7, s8, s9, s10, s11, s12, s13, s14, s15, s16, s17, s18, s19,
                                   s20, s21, s22, s23, s24, s25, s26, s27, s28, s29, s30, s31, s32, s33, s34, s35, s36,
                                   s37, s38, s39, s40, s41, s42, s43, s44, s45, s46, s47, s48, s49, s50, s51, s52, s53,
-                                  s54, s55, s56, s57, s58, s59, s60, s61, s62, s63, s64, s65] = State{};
+                                  s54, s55, s56, s57, s58, s59, s60, s61, s62, s63, s64, s65, s66, s67, s68] = State{};
     [[maybe_unused]] const auto& [p1, p2, p3, p4, p5, p6, p7, p8, p9, p10, p11, p12, p13, p14, p15, p16, p17, p18, p19,
-                                  p20, p21, p22, p23, p24, p25, p26, p27, p28, p29, p30, p31, p32, p33] = Policy{};
+                                  p20, p21, p22, p23, p24, p25, p26, p27, p28, p29, p30, p31, p32, p33, p34] = Policy{};
     [[maybe_unused]] const auto& [n1, n2, n3, n4, n5, n6, n7, n8, n9, n10] = NodePolicy{};
     [[maybe_unused]] const auto& [d1, d2, d3, d4, d5, d6, d7, d8, d9] = Decision{};
     [[maybe_unused]] const auto& [j1, j2, j3, j4, j5, j6, j7, j8, j9, j10, j11, j12, j13, j14, j15, j16, j17, j18, j19,
-                                  j20] = Word{};
+                                  j20, j21, j22, j23] = Word{};
     [[maybe_unused]] const auto& [sr1, sr2, sr3, sr4, sr5, sr6, sr7] = SyncRecord{};
     [[maybe_unused]] const auto& [k1, k2, k3, k4] = Promoted{};
     [[maybe_unused]] const auto& [e1, e2, e3, e4] = Election{};
@@ -141,6 +141,13 @@ TEST(Document, TheSyncRecordComesBackWhole) {
     auto record = full_record();
     record.policy.sync_adaptive = record.state.standby_verified = true;
     record.state.record_status = RecordStatus::written;
+    record.state.record_keeper = record.view.local;
+    record.state.keeper_fails_since = record.view.at - 1s;
+    record.state.record_fails = record.decision.says.record_fails = record.policy.is_in_transition = true;
+    record.decision.says.keeper = "w";
+    record.decision.says.stalls_end = WallTime{1000h};
+    record.view.placement = {{{"w", "p1"}}, {{"p1", true, true}}};
+    record.view.operation.emplace().has_all_commits = true;
     record.state.sync_record = record.decision.records = record.decision.says.record =
         SyncRecord{4'000'000'000, 2, SyncState::out_of_sync, 9, name("p1"), Lsn{0x1234}, WallTime{1000h}};
     EXPECT_EQ(read_record(write_record(record)).value(), record);
