@@ -285,8 +285,7 @@ std::string Voter::statement(const failover::VoterQuestion& ask) {
 }
 
 asio::awaitable<void> Voter::keep_spare(milliseconds timeout) {
-    for (;;) {
-        const milliseconds period = is_spare_ready_ ? 10s : 2s;
+    for (milliseconds period = 200ms;; period = is_spare_ready_ ? 10s : 2s) {
         co_await server::pause_for(period);
         is_spare_ready_ = false;
         if (session_->connected())

@@ -45,7 +45,8 @@ class Unusable(WithWitness):
 
     def test_full_witness_still_gives_its_vote(self):
         until("the standby has a session in reserve", lambda: self.third_voter.psql(
-            f"SELECT 1 FROM pg_stat_activity WHERE application_name = 'pgcm/{self.standby.name}'"))
+            f"SELECT 1 FROM pg_stat_activity WHERE application_name = 'pgcm/{self.standby.name}'"
+            " AND query = 'SELECT'").strip() == "1")
         with self.changed("ALTER DATABASE pgcm CONNECTION LIMIT 1", "ALTER DATABASE pgcm CONNECTION LIMIT -1"):
             self.assert_fails_over()
         self.assert_recovers()

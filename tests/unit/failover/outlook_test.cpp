@@ -270,7 +270,7 @@ TEST(Outlook, AStandbyThatRejectsLoginsIsNotCountedOn) {
 
     Cluster five{cluster_of(0b11111, 2)};
     five.c().reach = Reach::rejecting;
-    EXPECT_TRUE(five.without("a").starts_with("b ")) << "nor is it taken for a primary that is alive";
+    EXPECT_EQ(five.without("a"), "b") << "nor is it taken for a primary that is alive";
 }
 
 TEST(Outlook, AWitnessConfirmsNoCommit) {
