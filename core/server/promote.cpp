@@ -229,8 +229,9 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
         if (done && !resumed) runner.skip("resume_archive", "resume restore_command", resumed.error().what);
         if (done) co_await unpin_target_timeline(site, runner, local);
     }
-    // So that pg_rewind sees the new timeline (FACTS.md 14).
-    if (done)
+    // So that pg_rewind sees the new timeline (FACTS.md 14). A marker alone begins none, and must not keep the agent
+    // busy.
+    if (done && !request.only_mark)
         done = co_await runner.attempt("checkpoint", "write a checkpoint",
                                        [&] { return checkpoint_within(local, site.command_timeout); });
     co_return co_await runner.finish(std::move(done));

@@ -30,7 +30,9 @@ class Readiness(DefaultCluster):
         for node in self.cluster:
             self.assertRegex(node.log(), r"(?m)^\S+ +info ")
             self.assertEqual(re.findall(r"(?m)^\S+ +(?:warn|error).*", node.log()), [])
-            self.assertNotIn("degraded", [turn["status"]["verdict"] for turn in node.turns()])
+            statuses = [turn["status"] for turn in node.turns()]
+            self.assertLessEqual({alert["severity"] for status in statuses for alert in status["alerts"]}, {"notice"})
+            self.assertIn("degraded", [status["verdict"] for status in statuses], "the verdict is not held back")
 
     def test_2_stopped_agents(self):
         self.cluster.end_agents(*self.standbys)
