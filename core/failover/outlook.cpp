@@ -31,9 +31,16 @@ bool uses_promises(const View& view, const Policy& policy) {
     });
 }
 
+// An idle stream looks stalled if the primary wrote between the two probes.
+bool has_confirmed_since_its_probe(const Observation& standby, const Observation& primary) {
+    return std::ranges::any_of(primary.replicas.value_or(std::vector<Replica>{}), [&](const Replica& replica) {
+        return replica.application_name == application_name(standby.node) && replica.flushed > position(standby);
+    });
+}
+
 bool receives_wal(const Observation& standby, const Observation& primary, const View& view, const Policy& policy) {
-    return streams(standby, primary, policy) && !is_stream_stalled(standby, primary, view) &&
-           !reports_fault(standby.node, view, policy);
+    if (is_stream_stalled(standby, primary, view) && !has_confirmed_since_its_probe(standby, primary)) return false;
+    return streams(standby, primary, policy) && !reports_fault(standby.node, view, policy);
 }
 
 // Whatever else its agent warns of may keep it from a promise, a promotion or a new upstream.

@@ -59,6 +59,18 @@ TEST(Outlook, DoesNotDependOnWhereAndWhenItIsAsked) {
     EXPECT_TRUE(pair.without("a").starts_with("b "));
 }
 
+TEST(Outlook, AWriteBetweenTwoProbesIsNoStalledStream) {
+    Cluster cluster;
+    auto& to_b = cluster.a().replicas->front();
+    auto& to_c = cluster.a().replicas->back();
+    cluster.b().wal_receiver = WalReceiver{"streaming", "a", 5432, {}, Timeline{1}, 4s};
+    to_b.flushed = position(cluster.b());
+    to_b.sent = to_c.flushed = Lsn{to_b.flushed.value().value + 1};
+    EXPECT_EQ(cluster.without("c"), "commits_would_wait a;");
+    to_b.flushed = to_b.sent;
+    EXPECT_EQ(cluster.without("c"), "a 0");
+}
+
 TEST(Outlook, NeedsOnePrimary) {
     Cluster cluster;
     cluster.b().role = Role::primary;
