@@ -24,7 +24,7 @@ NodeName best_keeper(const State& state, const View& view, const Policy& policy)
     if (view.at < state.keeper_fails_since.value_or(view.at) + policy.lease_ttl) return present;
 
     auto in_turn = policy.witnesses;
-    std::ranges::rotate(in_turn, std::next(std::ranges::find(in_turn, present)));
+    std::rotate(in_turn.begin(), std::next(std::ranges::find(in_turn, present)), in_turn.end());
     const auto next = std::ranges::find_if(in_turn, answers);
     return next != in_turn.end() ? *next : present;
 }

@@ -186,7 +186,7 @@ void Prober::say(const std::string& remark) {
 FailoverDelay Prober::added_patience() const {
     FailoverDelay longest;
     for (const auto& probe : probes_)
-        longest = std::ranges::max({longest, probe->added_patience()}, {}, &FailoverDelay::added);
+        longest = std::ranges::max(longest, probe->added_patience(), {}, &FailoverDelay::added);
     return longest;
 }
 
