@@ -470,7 +470,9 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
     if (waits_for_forgotten_promise(context)) return;
     if (!position(local)) return context.say(Rule::position_unknown, local.node);
     context.decision.says.misses = true;
-    if (view.lease && view.lease->locked_since && view.lease->term == state.asked) wish_promised(context);
+    // Locks without a term are left from an election without promises. Seeking on would outbid every candidate.
+    const bool holds_locks = view.lease && view.lease->locked_since;
+    if (holds_locks && state.asked != 0 && view.lease->term == state.asked) wish_promised(context);
     const auto asks = best_asking(context);
     if (asks && !may_be_promoted_yet(context)) return give_promise(context, asks->promise);
     if (asks && policy.managed && view.at >= lost_at + ripening(policy.lease_ttl))

@@ -74,6 +74,7 @@ TEST(KnownOperationWorlds, Hold) {
         {{upgrade, Layout::linked}, "a standbys save", Mishap::dead_host},   // the keeper gave up a running copy
         {{restore, Layout::loose}, "b release_new save", Mishap::blackout},
         {{restore, Layout::witnessed}, "a release_new save", Mishap::dead_host},
+        {{restore, Layout::witnessed}, "b release_new end", Mishap::dead_peer},  // its locks outbid the candidate
         {{restore, Layout::absent}, "a serve publish", Mishap::dead_peer}};
     for (const auto& [variant, point, mishap] : known)
         EXPECT_EQ(std::ranges::count(play(variant, {{point, mishap}}), point), 1) << point << " is not reached";
