@@ -39,11 +39,6 @@ std::string text_key(AlertCode code) {
     return "why." + std::string{name_of(code)};
 }
 
-bool is_connected(const Observation& node, const View& view) {
-    return std::ranges::any_of(
-        view.nodes, [&](const Observation& server) { return has_session(server, agent_session(node.node)); });
-}
-
 // cron runs a job once a minute at best.
 bool is_run_by_timer(const Observation& node, const Policy& policy) {
     return node.timer_run && node.timer_run->age <= std::max<milliseconds>(150s, 3 * policy.failover_after);
@@ -67,6 +62,11 @@ std::string_view essential_text(const Alert& alert) {
 }
 
 }  // namespace
+
+bool is_connected(const Observation& node, const View& view) {
+    return std::ranges::any_of(
+        view.nodes, [&](const Observation& server) { return has_session(server, agent_session(node.node)); });
+}
 
 bool has_agent(const Observation& node, const View& view, const Policy& policy) {
     return !node.sessions || is_connected(node, view) || is_run_by_timer(node, policy);

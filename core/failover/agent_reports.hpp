@@ -7,6 +7,8 @@
 
 namespace pgcm::failover {
 
+// Its agent has a session on some node.
+bool is_connected(const Observation& node, const View& view);
 // It is connected to some node, or a timer has run it lately. Also if the view has no sessions to tell by.
 bool has_agent(const Observation& node, const View& view, const Policy& policy);
 // A cluster that files configure and that uses no lease may only be monitored.

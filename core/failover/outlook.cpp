@@ -141,11 +141,15 @@ class LossAnalysis {
                     });
 
         const auto names = read_sync_names(primary_.synchronous_standby_names.value_or(""));
-        const auto is_left = [&](const Observation* server) { return survives(*server); };
-        if (!names || std::ranges::all_of(view_.servers(), is_left)) return;
+        if (!names) return;
         const auto confirms = [&](const Observation& node) {
             return is_streaming_standby(node) && may_be_waited_for(node.node, primary_.node, policy_);
         };
+        const bool has_enough_standbys = std::ranges::count_if(view_.nodes, confirms) >= names->count;
+        const auto is_left = [&](const Observation* server) { return survives(*server); };
+        const bool commits_wait = policy_.sync_strict && !has_enough_standbys;
+        if (!commits_wait && std::ranges::all_of(view_.servers(), is_left)) return;
+
         if (can_continue_alone()) {
             outlook_.outage = policy_.suspect_after + round_trips_to_continue_alone * longest_round_trip();
             add_delays(other_node(primary_.node, view_));
@@ -153,7 +157,7 @@ class LossAnalysis {
             require(Rule::commits_would_wait, primary_, nodes(), names->count, confirms);
             // With FIRST, commits wait for the lost standby until wal_sender_timeout.
             if (is_first_standby()) outlook_.outage.reset();
-        } else if (is_first_standby() || std::ranges::count_if(view_.nodes, confirms) < names->count) {
+        } else if (is_first_standby() || !has_enough_standbys) {
             outlook_.outage = policy_.sync_degrade_after + policy_.scan_period + policy_.probe_timeout;
         }
     }
@@ -202,10 +206,11 @@ class LossAnalysis {
         for (const auto& candidate : election.candidates)
             if (candidate.eligible) check_candidate(*view_.find(candidate.node), after, state);
 
-        // The election waits for an agent that is gone, and a timer adds its period. A standby that rejects this probe
+        // The election waits for an agent that is gone, and a timer adds its period. A standby that fails this probe
         // may still be a candidate to the agents.
         const auto is_prompt = [&](const Observation& node) {
-            if (node.reach == Reach::rejecting && is_named(node, primary_)) return false;
+            const bool is_alive = node.reach == Reach::rejecting || is_connected(node, view_);
+            if (node.reach != Reach::accepting && is_alive && is_named(node, primary_)) return false;
             return !accepts_as(Role::standby, node) || (has_agent(node, view_, policy_) && !node.timer_run);
         };
         if (!std::ranges::all_of(view_.nodes, is_prompt)) return;

@@ -291,6 +291,13 @@ TEST(Outlook, AWitnessConfirmsNoCommit) {
     EXPECT_EQ(pair.without("w"), "a 0");
 }
 
+TEST(Outlook, NoLossIsFreeWhileCommitsWait) {
+    Cluster pair{cluster_of(0b11, 1, {called("w")})};
+    EXPECT_EQ(pair.without("w"), "a 0");
+    pair.stop_streaming(pair.b());
+    EXPECT_EQ(pair.without("w"), "commits_would_wait a;");
+}
+
 TEST(Outlook, AStandbyNeedsItsAgentAlsoWhereTheCandidateHidesItsSessions) {
     Cluster cluster;
     cluster.stop_agent(cluster.c());
@@ -399,6 +406,8 @@ TEST(Outlook, WithoutPromisesStrictModeToleratesNoSecondFault) {
 
 TEST(Outlook, StatesNoTimeBesideAStandbyThatOnlyTheAgentsSee) {
     Cluster cluster{cluster_of(0b11111, 2)};
+    cluster.c().reach = Reach::silent;
+    EXPECT_EQ(cluster.without("a"), "b") << "its agent is connected to the others";
     cluster.lose(cluster.c());
     EXPECT_EQ(cluster.without("a"), "b 850");
     cluster.c().reach = Reach::rejecting;
