@@ -87,8 +87,10 @@ bool answers_rebuild(DecisionContext& context) {
     const auto& asked = serving.front()->rebuild;
     if (!asked || asked->node != local.node || !stands(*asked, view)) return false;
     const bool stopped = view.host && view.host->process == Process::stopped;
-    // A damaged server may run and fail every login. One that only starts is waited for.
-    const bool is_damaged = shows_damage(view) && !state.serving_since;
+    // A damaged server may run and fail every login, or never end its start.
+    const bool start_hangs = view.host && view.host->directory_role == DataDirectoryRole::standby &&
+                             view.at >= context.down_since() + failed_start_timeout(policy);
+    const bool is_damaged = (shows_damage(view) || start_hangs) && !state.serving_since;
     const bool fits =
         asked->restarts ? local.reach == Reach::accepting : accepts_as(Role::standby, local) || stopped || is_damaged;
     if (!fits) return false;

@@ -75,6 +75,15 @@ TEST_F(FailingStandby, IsRebuiltOnRequestAlthoughItAdmitsNobody) {
     EXPECT_EQ(with([&] { state.serving_since = view.at, policy.quorum = Quorum::any; }), "");
 }
 
+TEST_F(FailingStandby, IsRebuiltOnRequestIfItsStartDoesNotEnd) {
+    a().rebuild = RebuildRequest{called("b"), "dba", view.taken_at};
+    lose(b(), Reach::rejecting);
+    b().sqlstate = "57P03";
+    EXPECT_EQ(after(0s), "");
+    EXPECT_EQ(after(10s), "rejoin");
+    EXPECT_EQ(with([&] { view.host->directory_role = DataDirectoryRole::unknown; }), "");
+}
+
 TEST_F(FailingStandby, FollowsAndIsThenRestarted) {
     EXPECT_EQ(after(2s - 1ms), "");
     EXPECT_EQ(with([&] { state.follows_in_vain = 1, policy.quorum = Quorum::any; }), "");
