@@ -117,9 +117,10 @@ class MembersCommand {
         const bool drops_etcd = config_.lease.etcd.votes > 0 && target_.lease.etcd.votes == 0;
         const auto before = stored_.edition;
         if (done) done = co_await run_steps();
-        if (!done && stored_.edition != before) {
+        if (!done && stored_.edition != before && can_undo()) {
             const auto undone = co_await undo();
-            if (undone) done.error().what += "; the change was undone";
+            done.error().what +=
+                undone ? "; the change was undone" : "; it could not be undone: " + undone.error().what;
         }
         if (done && failover::replaces_standby(planned_)) note_lost_standby();
         // An etcd that is lost for good must not keep the cluster from leaving it.
@@ -128,10 +129,11 @@ class MembersCommand {
     }
 
     // An intermediate version may block commits. Once the voters have changed, the way forward is the shorter one.
-    Outcome undo() {
-        const bool has_same_voters = config_.policy.voter_names() == original_.policy.voter_names();
-        if (!stored_.transition || !has_same_voters) co_return fail("there is nothing to undo");
+    bool can_undo() const {
+        return stored_.transition && config_.policy.voter_names() == original_.policy.voter_names();
+    }
 
+    Outcome undo() {
         auto original = requested_configuration(original_, {});
         if (!original) co_return fail(original.error());
         if (auto planned = plan(std::move(*original)); !planned) co_return planned;

@@ -142,7 +142,10 @@ Alerts assess_readiness(const View& view, const Policy& policy) {
     if (serving.size() != 1) return alerts;
     if (is_change_interrupted(*serving.front(), policy)) {
         const bool holds_commits = policy.sync_degrade_after == Policy::never;
-        alerts.push_back({AlertCode::change_unfinished, holds_commits ? Severity::warning : Severity::notice, {}, {}});
+        alerts.push_back({AlertCode::change_unfinished,
+                          holds_commits ? Severity::warning : Severity::notice,
+                          serving.front()->node,
+                          {}});
     }
     if (auto alert = failover_alert(*serving.front(), view, policy)) alerts.push_back(std::move(*alert));
     for (const auto& member : policy.nodes) {

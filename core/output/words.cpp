@@ -452,8 +452,8 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "{node|a node} was cloned, but the primary may be the damaged node[: the old data is in {message}]; run "
      "pg_amcheck, then delete that directory"},
     {AlertCode::change_unfinished,
-     "a change of the membership was interrupted; repeat that command, or the primary's agent completes or undoes it "
-     "after 30 s"},
+     "a change of the membership was interrupted; repeat that command, or the agent of {node|the primary} completes or "
+     "undoes it after 30 s, unless the cluster is paused"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({

@@ -132,7 +132,10 @@ Done verify_replay_moves(ServerConnection& standby, milliseconds timeout) {
         if (replay->single() != first || replay->rows.at(0).at(1) == "t") co_return Result<void>{};
         co_await pause_for(look_interval);
     }
-    co_return fail(ErrorCode::refused, standby.called() + " does not replay its WAL, so its promotion would not end");
+    co_return fail(
+        ErrorCode::refused,
+        standby.called() +
+            " does not replay its WAL, so its promotion would not end; restart it, or choose another target");
 }
 
 Done wait_for_agents(ServerConnection& primary, NeededAgents agents, milliseconds timeout) {
@@ -154,7 +157,8 @@ Done wait_for_agents(ServerConnection& primary, NeededAgents agents, millisecond
         if (!silent) co_return Result<void>{};
         if (clock.now() >= deadline)
             co_return fail(ErrorCode::refused,
-                           "the agent of " + silent->str() + " does not respond, and the promotion needs it");
+                           "the agent of " + silent->str() +
+                               " does not respond, and the promotion needs it; resume or restart that agent");
         co_await pause_for(look_interval);
     }
 }

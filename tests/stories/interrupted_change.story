@@ -5,4 +5,4 @@ cluster sync=off transition=yes
 at 1s alerts
 ----
 at 1s alerts: healthy
-    notice  change_unfinished
+    notice  change_unfinished  a
