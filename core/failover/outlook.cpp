@@ -7,6 +7,7 @@
 #include "failover/contact.hpp"
 #include "failover/elect.hpp"
 #include "failover/hosts.hpp"
+#include "failover/membership/members.hpp"
 #include "failover/promises.hpp"
 #include "failover/service.hpp"
 #include "failover/stuck_server.hpp"
@@ -325,6 +326,10 @@ class LossAnalysis {
 };
 
 LossOutlook analyse(const Hosts& lost, const View& view, const Policy& policy) {
+    // The agents follow rules that are not known here.
+    if (const auto* newer = policy.members == Edition{} ? nullptr : newest_list(view, policy))
+        return {.lost = {}, .reasons = {{Rule::members_changed, view.local, {{"members", to_string(newer->members)}}}}};
+
     const auto serving = primaries(view, cluster_system(view));
     if (serving.size() == 1) return LossAnalysis{lost, *serving.front(), view, policy}.run();
     return {.lost = {}, .reasons = {{serving.empty() ? Rule::no_primary : Rule::many_primaries, std::nullopt, {}}}};

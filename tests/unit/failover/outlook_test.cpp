@@ -416,6 +416,18 @@ TEST(Outlook, StatesNoTimeBesideAStandbyThatOnlyTheAgentsSee) {
     EXPECT_EQ(cluster.without("a"), "b 850");
 }
 
+TEST(Outlook, PromisesNothingByAnOutdatedMembership) {
+    Cluster cluster;
+    cluster.view.local = called("c");
+    cluster.policy.members = Edition{9, 1};
+    EXPECT_EQ(cluster.without("a"), "b 850");
+    cluster.a().members = Edition{9, 2};
+    EXPECT_EQ(cluster.without("a"), "members_changed c;");
+    EXPECT_EQ(cluster.tolerance(), 0);
+    cluster.policy.members = Edition{};
+    EXPECT_EQ(cluster.without("a"), "b 850") << "a monitor with a file of its own";
+}
+
 TEST(Outlook, AnOpenSessionProvesNoNewLogin) {
     for (const auto* rejecting : {"a", "c", "w"}) {
         Cluster cluster{cluster_of(0b111, 1, {called("w")})};
