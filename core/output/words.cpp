@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "failover/decide.hpp"
 #include "model/instance_hint.hpp"
 #include "output/units.hpp"
 
@@ -509,6 +510,8 @@ std::optional<std::string_view> special_advice(const Alert& alert) {
     if (alert.code == AlertCode::node_unreachable && has_reach(Reach::refused))
         return "; its host responds, but the server is down: see its log and `pgcm history` there, and run `pgcm "
                "rebuild {node|NODE}` if its data is damaged";
+    if (alert.code == AlertCode::node_unreachable && has({"sqlstate", std::string{failover::cannot_connect_now}}))
+        return "; check its server log, and run `pgcm rebuild {node|NODE}` if it is a standby whose start does not end";
 
     const bool of_reach = alert.code == AlertCode::node_unreachable || alert.code == AlertCode::witness_unreachable;
     if (of_reach && has_reach(Reach::rejecting)) return "; check its server log, and run `pgcm config check`";

@@ -99,6 +99,12 @@ TEST(Words, FactsAreToldInTheirUnits) {
               "p1 is alive but refuses connections for 1 min 1 s now: sorry, too many clients (SQLSTATE 53300)");
 }
 
+TEST(Words, AStartThatDoesNotEndHasARemedy) {
+    const Facts facts{{"reach", "rejecting"}, {"sqlstate", "57P03"}};
+    const auto text = words(Alert{AlertCode::node_unreachable, Severity::warning, name("p1"), facts});
+    EXPECT_NE(text.find("`pgcm rebuild p1`"), std::string::npos) << text;
+}
+
 TEST(Words, WhoeverAnswersIsNotToBeLookedFor) {
     const Alert silent{AlertCode::node_unreachable, Severity::warning, name("p1"), {{"reach", "silent"}}};
     EXPECT_EQ(words(silent),
