@@ -11,6 +11,7 @@ from processes import run
 from scenario import main
 from upgrade_scenario import UpgradeScenario
 from waiting import until
+from witness_server import WitnessServer
 
 SCHEMA = """
 CREATE EXTENSION amcheck;
@@ -46,6 +47,8 @@ CREATE EVENT TRIGGER note_login ON login EXECUTE FUNCTION note_login();
 ALTER EVENT TRIGGER note_login ENABLE ALWAYS;
 ALTER DATABASE shop SET event_triggers = on;
 """
+# PostgreSQL 17.12 gives each new column the option pg_attver, which 18.6 cannot restore.
+CLEAR_COLUMN_OPTIONS = "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384"
 TABLES = ("items", "parts", "kept", "nothing", "pg_largeobject")
 
 
@@ -289,8 +292,7 @@ class Writes(UpgradeScenario):
         self.to_17().expect(0)
         self.settle()
         self.sql_in(first, "shop", "CREATE EXTENSION amcheck;" + LOGIN_TRIGGER)
-        # PostgreSQL 17.12 gives each new column the option pg_attver, which 18.6 cannot restore.
-        self.sql_in(first, "shop", "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384")
+        self.sql_in(first, "shop", CLEAR_COLUMN_OPTIONS)
 
         def upgrade_and_find_writers(*words):
             self.upgrade("--finish").expect(0)
@@ -309,6 +311,37 @@ class Writes(UpgradeScenario):
             self.upgrade("--rollback").expect(0)
             self.settle()
             self.assertEqual(upgrade_and_find_writers(*words), [(17,), (18,)])
+
+
+class FailoverSlot(UpgradeScenario):
+    def test_subscriber_outlives_a_failover_as_soon_as_status_is_healthy(self):
+        cluster, first = self.cluster, self.found()
+        self.complete()
+        self.to_17("--set", "wal_level=logical").expect(0)
+        self.settle()
+        self.upgrade("--finish").expect(0)
+        self.settle()
+        subscriber = WitnessServer(first, f"{cluster.subnet}.200")
+        self.addCleanup(subscriber.remove)
+        first.sql("CREATE TABLE orders (id int PRIMARY KEY); CREATE PUBLICATION orders FOR TABLE orders;"
+                  "CREATE ROLE reader REPLICATION LOGIN PASSWORD 'secret'; GRANT SELECT ON orders TO reader", 30)
+        hosts, ports = (",".join(str(getattr(node, key)) for node in cluster) for key in ("host", "port"))
+        subscriber.psql(f"""CREATE TABLE orders (id int PRIMARY KEY); CREATE SUBSCRIPTION orders CONNECTION
+            'host={hosts} port={ports} user=reader password=secret dbname=postgres target_session_attrs=read-write'
+            PUBLICATION orders WITH (failover = true)""")
+
+        def replicate(number):
+            cluster.primary().sql(f"INSERT INTO orders VALUES ({number})", 30)
+            until(f"row {number}", lambda: int(subscriber.psql("SELECT count(*) FROM orders")) == number)
+
+        first.sql(CLEAR_COLUMN_OPTIONS, 30)
+        replicate(1)
+        self.settle()
+        self.to(18).expect(0)
+        self.settle()
+        cluster.lose_host(first)
+        cluster.wait_primary(first)
+        replicate(2)
 
 
 if __name__ == "__main__":
