@@ -29,7 +29,7 @@ class Application:
         self.cluster, self.session_life, self.password = cluster, session_life, secrets.token_hex(16)
         self.rows, self.errors = [], []  # errors: (time, node, message)
         self.numbers, self.ending = itertools.count(time.time_ns()), threading.Event()
-        self.threads = [threading.Thread(target=self._keep_writing, args=(node,), daemon=True) for node in cluster]
+        self.threads = []
 
     def __enter__(self):
         primary = self.cluster.primary()
@@ -37,9 +37,14 @@ class Application:
             primary.sql("CREATE ROLE shop LOGIN; CREATE TABLE sales (number bigint PRIMARY KEY);"
                         "GRANT ALL ON sales TO shop", 20)
         primary.sql(f"ALTER ROLE shop PASSWORD '{cheap_verifier(self.password)}'", 20)
-        for thread in self.threads:
-            thread.start()
+        for node in self.cluster:
+            self.add(node)
         return self
+
+    def add(self, node):
+        thread = threading.Thread(target=self._keep_writing, args=(node,), daemon=True)
+        thread.start()
+        self.threads.append(thread)
 
     def __exit__(self, *_):
         self.ending.set()

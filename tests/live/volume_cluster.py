@@ -26,7 +26,8 @@ class VolumeCluster(LocalCluster):
     node_type = VolumeNode
 
     def init(self, node, durability=None):
-        os.symlink(node.home / ".pgpass", self.dir / ".pgpass")
+        if not (self.dir / ".pgpass").is_symlink():
+            os.symlink(node.home / ".pgpass", self.dir / ".pgpass")
         return super().init(node, durability)
 
     def reboot(self, node):

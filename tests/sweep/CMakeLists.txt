@@ -1,3 +1,3 @@
 # A sample. tests/sweep/run takes any seeds.
-pgcm_test(sweep GROUP sweep NEEDS root TIMEOUT 2400 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run 1-60 two:101-120
+pgcm_test(sweep GROUP sweep NEEDS root TIMEOUT 2400 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run 1-60 two:101-124
     PROPERTIES RUN_SERIAL TRUE)

@@ -6,7 +6,8 @@ from faults import BY_NAME, KINDS
 
 LAYOUTS = {"three": 8, "witness": 1.3, "etcd": 0.7}
 MOMENTS = {"rest": 28, "switchover": 3, "restart": 2, "rebuild": 2, "settings": 1, "rotate": 1, "backup": 1,
-           "upgrade": 1, "restore": 1, "config": 0, "maintenance": 0}  # those without a weight: only with two nodes
+           "upgrade": 1, "restore": 1,
+           "config": 0, "maintenance": 0, "join": 0, "remove": 0}  # without a weight: only with two nodes
 PLACES = {"primary": 5, "standby": 4}
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 import psycopg2
 
 from application import Application
+from changes import CHANGES
 from etcd import Etcd
 from etcd_cluster import EtcdLease
 from newer_servers import bin_dir
@@ -52,6 +53,7 @@ class Site:
             repository.mkdir()
             shutil.chown(repository, cluster.owner)
             cluster.pgcm(cluster["p1"], "backup", "setup", "--yes", "--repository", repository, seconds=300).expect(0)
+        self.change = CHANGES[case.moment](self) if case.moment in CHANGES else None
         self.application = Application(cluster)
         threading.Thread(target=self._restart_agents, daemon=True).start()
 
@@ -96,6 +98,8 @@ class Site:
     def _restart_agents(self):
         """As Restart=always does."""
         while not self.ending.wait(2):
+            if self.change:
+                self.change.has_succeeded()
             for node in self.cluster:
                 with self.power, contextlib.suppress(AssertionError):
                     if node not in self.off and (node.agent is None or node.agent.poll() is not None):
@@ -116,6 +120,8 @@ class Site:
         self.off.clear()
 
     def host(self, voter):
+        if self.change and voter == self.change.node.name:
+            return self.change.node
         return self.cluster.nodes.get(voter, self.third)
 
     # --- the operator
@@ -163,6 +169,14 @@ class Site:
         """Returns at some point of that operation."""
         if moment == "rest":
             return
+        if self.change:
+            self.change.begin(primary)
+        seconds = self.change.seconds if self.change else self._begin_command(moment, primary, standby)
+        time.sleep(self.dice.uniform(0.1, seconds))
+        assert not self.command.poll(), (self.cluster.base / "operation.log").read_text()
+
+    def _begin_command(self, moment, primary, standby):
+        """Returns the seconds that it usually takes."""
         words, seconds = {
             "switchover": (["switchover", "--yes"], 1),
             "restart": (["restart", "--rolling", "--yes"], 10),
@@ -180,8 +194,9 @@ class Site:
             self.restored_to = time.monotonic()
             words.append(primary.value("SELECT clock_timestamp()::text"))
             time.sleep(1)
-        with open(self.cluster.base / "operation.log", "w") as log:
-            self.command = subprocess.Popen(primary.pgcm(None, *words), stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log)
-        time.sleep(self.dice.uniform(0.1, seconds))
-        assert not self.command.poll(), (self.cluster.base / "operation.log").read_text()
+        self.launch(primary, *words)
+        return seconds
+
+    def launch(self, node, *words, stdin=subprocess.DEVNULL):
+        with open(self.cluster.base / "operation.log", "a") as log:
+            self.command = subprocess.Popen(node.pgcm(None, *words), stdin=stdin, stdout=log, stderr=log)

@@ -8,7 +8,7 @@ from cluster import guard
 from faults import NoEffect
 from hosts import SQL_ERRORS, Site, say
 from kept_logs import keep_logs
-from oracle import Oracle
+from oracle import HEALING, Oracle, wait
 from waiting import until
 
 
@@ -41,7 +41,10 @@ def try_case(case, site):
         say("undoing the damage")
         advance()
         site.power_on_all()
+        is_complete = not site.change or wait(site.change.repeat, HEALING, pause=10)
         oracle.after_repair()
+        if not is_complete and oracle.require(5, site.change.repeat(), f"the {case.moment} cannot be continued"):
+            oracle.after_repair()
     oracle.at_end()
     return {"outcome": "FAILED" if oracle.violations else "held", "violations": oracle.violations,
             "outage": oracle.outage}

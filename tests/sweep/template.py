@@ -25,6 +25,10 @@ class CopiedCluster(VolumeCluster):
         self.dir, self.program = self.base / self.dir.name, str(self.base / Path(self.program).name)
         self.subnet = "127.250.0"
 
+    def streaming(self, primary):
+        """Without a node that has yet to join."""
+        return [name for name in super().streaming(primary) if name in self.nodes]
+
     def save(self, templates):
         primary = self.healthy()
         self.end_agents()
