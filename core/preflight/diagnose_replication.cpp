@@ -151,10 +151,8 @@ std::int64_t missing_slot_copies(const PreflightContext& context, const Observat
 
 void count_slots(PreflightContext& context, const Observation& node, const ServerAudit& server) {
     const auto most = number(server, "max_replication_slots");
-    const auto& slots = node.inventory->slots;
-    if (!most || !slots) return;
-    const auto others =
-        std::count_if(slots->begin(), slots->end(), [&](const Slot& slot) { return !ours(context, slot.name); });
+    if (!most) return;
+    const auto others = std::ranges::count_if(node.slots, [&](const Slot& slot) { return !ours(context, slot.name); });
     const auto needed = std::int64_t{others} + context.standbys();
     const auto wanted = needed + missing_slot_copies(context, node);
     if (*most < wanted)

@@ -153,7 +153,7 @@ TEST(Diagnose, slots_that_a_change_of_the_primary_leaves_behind) {
 
 TEST(Diagnose, room_for_slots) {
     Healthy one;
-    one.node(0).inventory->slots = {{"pgcm_b", true, true, {}, {}, {}}, {"backup_x", true, true, {}, {}, {}}};
+    one.node(0).slots = {{"pgcm_b", true, true, {}, {}, {}}, {"backup_x", true, true, {}, {}, {}}};
     one.set(0, "max_replication_slots") = "3";
     EXPECT_EQ(one.found(), "");
     one.set(0, "max_replication_slots") = "2";
