@@ -89,6 +89,7 @@ struct World::Change {
     bool adds = false;
     bool of_witness = false;
     bool killed = false;
+    bool has_stored = false, is_undoing = false;
     Members list;  // the newest version
     Members original, target;
     Members requested;  // differs from the target while etcd's votes change
@@ -111,6 +112,21 @@ struct World::Change {
             target = with_witness(original, node, adds, world.setting);
         }
         return !std::holds_alternative<Votes::Done>(instruction);
+    }
+
+    // Returns false if the command leaves what it has stored.
+    bool plan_undo(const World& world) {
+        const bool has_same_voters = list.nodes == original.nodes && list.witnesses == original.witnesses;
+        if (!has_stored || !list.transition || !has_same_voters || std::exchange(is_undoing, true)) return false;
+
+        target = std::exchange(original, intended(list));
+        etcd_votes.reset();
+        machine.emplace(failover::ChangeRequest{.current = policy(world),
+                                                .target = policy_of(world.setting, host, target),
+                                                .primary = node_name(primary),
+                                                .unfinished = list.transition,
+                                                .timeout = patience});
+        return true;
     }
 
     Policy policy(const World& world) const {
@@ -281,7 +297,7 @@ void World::advance(const Changing& change) {
         return record_on_witness(change, number_of_member(record->witness));
     if (const auto* error = std::get_if<Error>(&instruction)) {
         note("the change fails: " + error->what);
-        return finish(change);
+        return c.plan_undo(*this) ? advance(change) : finish(change);
     }
     if (std::holds_alternative<Machine::DropSlot>(instruction))
         server(c.primary).slots[static_cast<std::size_t>(c.node)] = false;
@@ -311,6 +327,7 @@ void World::write_list(const Changing& change, const Members& list) {
             mended_at_ = std::max(mended_at_, schedule.now() + 1s);  // all agents begin anew
             send(it->primary, it->host, [this, it, list] {
                 it->list = list;
+                it->has_stored = true;
                 advance(it);
             });
         });

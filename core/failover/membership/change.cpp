@@ -26,6 +26,15 @@ std::string witness_behind(const View& view, Edition edition) {
     return {};
 }
 
+bool are_commits_held(const Observation& primary) {
+    return primary.commit_wait > Policy{}.sync_degrade_after;
+}
+
+// A standby whose disk hangs still streams.
+std::string against_commits(const Observation& primary, const Policy& policy, const View& view) {
+    return are_commits_held(primary) ? "it confirms no commits" : against_replication(primary, policy, Lsn{}, view);
+}
+
 }  // namespace
 
 MembershipChange::MembershipChange(ChangeRequest request)
@@ -59,12 +68,19 @@ MembershipChange::Instruction MembershipChange::advance(View view, const Policy&
     return await_commits(view, policy);
 }
 
-// This change makes commits wait for a standby that the primary would otherwise give up, so it ends without that one.
+// The change ends if commits wait only because of it: otherwise the primary would continue alone, or with the standby
+// that is leaving.
 std::optional<Error> MembershipChange::check_standby(const View& view, const Policy& policy) {
+    const auto& primary = *view.find(request_.primary);
     const bool has_stored = step_ > 0 || step_has_acted_;
-    const bool holds_commits =
-        has_stored && transition_ && transition_->on_primary.adaptive && transition_->on_primary.never_degrades;
-    const auto why = holds_commits ? against_replication(*view.find(request_.primary), policy, Lsn{}, view) : "";
+    if (!has_stored || !transition_) return std::nullopt;
+
+    const bool could_continue_alone = transition_->on_primary.adaptive && transition_->on_primary.never_degrades;
+    const bool has_fewer_standbys = synchronous_candidates(policy, primary.node).size() <
+                                    synchronous_candidates(request_.current, primary.node).size();
+    const bool could_use_another =
+        has_fewer_standbys && against_replication(primary, request_.current, Lsn{}, view).empty();
+    const auto why = could_continue_alone || could_use_another ? against_commits(primary, policy, view) : "";
     standby_lost_at_ = why.empty() ? std::nullopt : std::optional{standby_lost_at_.value_or(view.at)};
     if (view.at < standby_lost_at_.value_or(view.at) + policy.scan_period) return std::nullopt;
     return Error{ErrorCode::timeout, "the standby was lost during the change: " + why,
@@ -76,7 +92,9 @@ MembershipChange::Instruction MembershipChange::store_when_safe(const View& view
     if (const auto why = against_request(request_, view); !why.empty()) return wait_for(why, view.at);
     if (must_be_written(view, policy)) return store({}, view, policy);
 
-    const bool needs_witness = !too_few_informed(view, policy).empty() && node_behind(view, edition_).empty();
+    // The standby that holds the commits up will not replay the membership either.
+    const bool awaits_node = !node_behind(view, edition_).empty() && !are_commits_held(*view.find(request_.primary));
+    const bool needs_witness = !too_few_informed(view, policy).empty() && !awaits_node;
     if (needs_witness)
         if (const auto record = pick_witness(view)) return *record;
     if (const auto why = against_change(view, policy); !why.empty()) return wait_for(why, view.at);

@@ -106,6 +106,37 @@ TEST(MembersChange, ends_soon_without_the_standby_that_it_makes_commits_wait_for
     }
 }
 
+TEST(MembersChange, a_removal_ends_when_commits_need_the_leaving_standby) {
+    ChangeRun c{change_of(cluster_of(0b111, 1, {called("w")}), adaptive_pair())};
+    ASSERT_EQ(c.run({0, 8}), "wait current");
+    c.policy.nodes[2].synchronous = false;
+    c.b().reach = c.view.nodes[2].reach = Reach::silent;
+    EXPECT_EQ(c.run({0, 1}), "wait wait") << "it is lost too";
+    c.view.nodes[2].reach = Reach::accepting;
+    EXPECT_TRUE(c.run({0, 1}).starts_with("wait the standby was lost"));
+}
+
+TEST(MembersChange, a_removal_ends_when_a_streaming_standby_confirms_nothing) {
+    ChangeRun c{change_of(cluster_of(0b111, 1, {called("w")}), adaptive_pair())};
+    ASSERT_EQ(c.run({0, 8}), "wait current");
+    c.a().commit_wait = 5001ms;
+    EXPECT_EQ(c.run({0, 1}), "wait done") << "commits have as many standbys as before";
+    c.policy.nodes[2].synchronous = false;
+    c.a().commit_wait = 5s;
+    EXPECT_EQ(c.run({0, 1}), "wait wait");
+    c.a().commit_wait = 5001ms;
+    EXPECT_TRUE(c.run({0, 1}).ends_with("it confirms no commits"));
+}
+
+TEST(MembersChange, asks_a_witness_in_the_place_of_a_standby_that_holds_commits_up) {
+    const auto policy = cluster_of(0b111, 1, {called("w")});
+    ChangeRun c{change_of(policy, policy)};
+    c.b().members = {};
+    EXPECT_EQ(c.run({0}), "wait");
+    c.a().commit_wait = 6s;
+    EXPECT_EQ(c.run({0, 0}), "w=2.1 target");
+}
+
 TEST(MembersChange, goes_on_without_a_standby_that_it_replaces_or_gives_up) {
     auto join = change_of(adaptive_pair(), cluster_of(0b111, 1, {called("w")}));
     join.unfinished = plan_change(join).front().stores->transition;
