@@ -79,6 +79,17 @@ std::ptrdiff_t streaming_standbys(const View& view) {
 
 }  // namespace
 
+Result<void> CancellationWatch::check(const View& view) {
+    constexpr milliseconds usual_restart = 10s;
+    const bool is_up = view.find(awaited_)->reach == Reach::accepting;
+    down_since_ = is_up ? std::nullopt : std::optional{down_since_.value_or(view.at)};
+
+    const auto primary = operation::require_primary(view);
+    const bool is_cancelled = primary && (*primary)->planned && !(*primary)->planned->can_go_back;
+    if (!is_cancelled || view.at < down_since_.value_or(view.at) + usual_restart) return {};
+    return fail(ErrorCode::interrupted, "cancelled while " + awaited_.str() + " is down", "pgcm status");
+}
+
 Result<NodeName> primary_for_restart(const View& view, const NodeName& node) {
     const auto primary = operation::require_primary(view);
     if (!primary) return fail(primary.error());
@@ -120,12 +131,16 @@ asio::awaitable<Result<void>> restart_server(const config::Config& config, postg
 
     const auto hint = "on " + node.str() + ": journalctl -u pgcm-watch";
     const auto deadline = clock.now() + config.command_timeout + config.policy.primary_start_timeout;
+    CancellationWatch cancellation{node};
     const operation::AgentRequest::Poll poll = [&]() -> asio::awaitable<Result<operation::AgentRequest::State>> {
         if (clock.now() >= deadline)
             co_return fail(ErrorCode::timeout, "the restart of " + node.str() + " timed out", hint);
         auto state = co_await poll_restart(stored, target, before->started);
         requests.session().close();  // the restart would end it
-        co_return state;
+        if (node == primary || state != operation::AgentRequest::State::pending) co_return state;
+
+        co_await observer.prober().look_once(false);
+        co_return cancellation.check(observer.view()).and_then([&] { return state; });
     };
     ready = co_await stored.await(restart_poll_interval, poll);
     if (!ready) co_return ready;

@@ -5,6 +5,19 @@
 
 namespace pgcm::commands {
 
+// A cancelled operation completes its running step, but must not hold up the repair of a server that stays down.
+class CancellationWatch {
+  public:
+    explicit CancellationWatch(NodeName awaited) : awaited_(std::move(awaited)) {}
+
+    // Error: interrupted, if the wait for that server is to end.
+    Result<void> check(const View& view);
+
+  private:
+    NodeName awaited_;
+    std::optional<BootTime> down_since_;
+};
+
 // Asks the node's agent to restart the server, and waits until that accepts sessions again.
 asio::awaitable<Result<void>> restart_server(const config::Config& config, postgres::Resolver& resolver, NodeName node,
                                              NodeName primary);

@@ -32,6 +32,24 @@ class Rebuild(WithWitness):
                       self.standby.value("SELECT rolconfig::text FROM pg_roles WHERE rolname = 'pgcm'"))
 
 
+class RollingRestart(WithWitness):
+    def test_standby_that_never_starts_is_rebuilt_after_a_cancellation(self):
+        with concurrent.futures.ThreadPoolExecutor() as background:
+            postmaster = self.standby.postmaster()
+            restart = background.submit(self.pgcm, "restart", "--rolling", "--yes")
+            until("the standby stops", lambda: self.standby.postmaster() != postmaster)
+            self.cluster.lose_host(self.standby)
+            for segment in self.standby.data.glob("pg_wal/0*"):
+                segment.unlink()
+            self.cluster.start_agents(self.standby)
+            self.pgcm("operation", "--cancel").expect(0)
+            self.assertIn(f"cancelled while {self.standby.name} is down", restart.result().expect(130).err)
+
+        self.assertIn(f"pgcm rebuild {self.standby.name}", self.pgcm("status", "--json").out)
+        self.pgcm("rebuild", self.standby.name, "--yes").expect(0)
+        self.assert_recovers()
+
+
 class Replacement:
     def test_1_change_that_loses_its_standby_is_undone(self):
         with concurrent.futures.ThreadPoolExecutor() as background:

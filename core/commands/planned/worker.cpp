@@ -104,7 +104,9 @@ class PlannedTasks final : public operation::PlannedCoordinator {
             return name == *primary || is_delayed || (node.wal_receiver && node.wal_receiver->status == "streaming");
         };
         const auto timeout = config().command_timeout + config().policy.primary_start_timeout;
-        if (cluster_.wait_until(timeout, is_back)) return {};
+        CancellationWatch cancellation{name};
+        if (cluster_.wait_until(timeout, [&](const View& view) { return !cancellation.check(view) || is_back(view); }))
+            return cancellation.check(cluster_.view());
         return fail(ErrorCode::timeout,
                     fmt::format("{} does not stream from the primary after {}", name.str(), output::duration(timeout)),
                     "pgcm status; on its host: pgcm history");
