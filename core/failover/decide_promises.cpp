@@ -8,6 +8,7 @@
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/outlook.hpp"
 #include "failover/promises.hpp"
 #include "failover/repair.hpp"
 #include "failover/sickness.hpp"
@@ -235,6 +236,22 @@ bool was_outbid(DecisionContext& context) {
     return false;
 }
 
+// Where a node needs no promise but its own, two that are cut off from each other would take over in turn. Neither
+// could commit, so the successor that the witnesses show stays.
+bool yields_to_unseen_successor(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    for (const auto& witness : view.witnesses) {
+        const auto vote = witness.vote.value_or(Vote{});
+        const auto* holder = vote.holder ? view.find(*vote.holder) : nullptr;
+        if (holder == nullptr || holder->reach == Reach::accepting || holder->node == state.last_primary) continue;
+        if (vote.term <= state.asked || is_vote_stuck(witness, policy)) continue;
+
+        context.say(Rule::lease_held_elsewhere, holder->node);
+        return true;
+    }
+    return false;
+}
+
 // A candidate with more WAL would not promise to this one, and gets no promise while nobody can connect to it. Over a
 // slow link, outbidding it would take the promises from this node for ever.
 bool asks_in_vain(const Observation& node, const Word& word, const Progress& own) {
@@ -279,6 +296,7 @@ bool has_promises(DecisionContext& context, const Progress& own, bool handed) {
         context.say(Rule::primary_missed_by_few, {}, {{"missed_by", missed}, {"needed", needed}});
         return false;
     }
+    if (needed == 1 && !policy.sync_adaptive && yields_to_unseen_successor(context)) return false;
     if (catch_up_before_asking(context, own)) return false;
     const auto term = term_to_ask(context, own);
     if (term != state.asked && was_outbid(context)) return false;

@@ -64,6 +64,36 @@ TEST_F(StandbyOfTwo, NeedsThePromiseOfTheThirdVoterBeforeItTakesTheLease) {
     EXPECT_EQ(decide().actions.at(0).kind, ActionKind::promote);
 }
 
+TEST_F(StandbyOfTwo, UnderStrictDoesNotOutbidASuccessorThatItCannotReach) {
+    ask_for_term_6();
+    auto& vote = view.witnesses.front().vote;
+    vote = Vote{.holder = called("a"), .term = 7, .silent = policy.lease_ttl};
+    const auto yields = [&] {
+        const auto decision = decide();
+        const bool says_so = std::ranges::count(decision.reasons, Rule::lease_held_elsewhere, &Reason::rule) > 0;
+        EXPECT_FALSE(says_so && decision.promises);
+        return says_so;
+    };
+    know(record(out_of_sync, "b", 6, 4), RecordStatus::written);
+    state.last_primary = called("b");
+    EXPECT_FALSE(yields()) << "the sync record decides";
+
+    policy.sync_adaptive = false;
+    state.record_status = RecordStatus::unknown;
+    EXPECT_TRUE(yields());
+    state.last_primary = called("a");
+    EXPECT_FALSE(yields()) << "that is the lost primary";
+    state.last_primary = called("b");
+    vote->term = 6;
+    EXPECT_FALSE(yields());
+    vote->term = 7;
+    *vote->silent += 1ms;
+    EXPECT_FALSE(yields());
+    vote->silent = 0ms;
+    restart_primary_as_standby();
+    EXPECT_FALSE(yields());
+}
+
 TEST_F(StandbyOfTwo, CountsOnlyItsOwnLatestWriteForThisTerm) {
     ask_for_term_6();
     for (const auto& [known, status] : {std::pair{record(out_of_sync, "b", 6, 4), RecordStatus::current},
