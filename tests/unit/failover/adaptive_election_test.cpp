@@ -94,6 +94,21 @@ TEST_F(StandbyOfTwo, UnderStrictDoesNotOutbidASuccessorThatItCannotReach) {
     EXPECT_FALSE(yields());
 }
 
+TEST_F(StandbyOfTwo, SeeksNoLeaseWithLocksThatHaveNoTerm) {
+    lose_primary();
+    state.asked = view.lease->term = 0;
+    view.lease->locked_since = view.at;
+    EXPECT_EQ(decide().wish.kind, LeaseWishKind::none);
+}
+
+TEST_F(StandbyOfTwo, LosesNoTimeWithAWitnessThatDoesNotKeepTheRecord) {
+    policy.witnesses.push_back(called("x"));
+    auto other = view.witnesses.front();
+    other.node = called(other.host = "x");
+    view.witnesses.push_back(other);
+    EXPECT_EQ(without("x").outage, 0ms);
+}
+
 TEST_F(StandbyOfTwo, CountsOnlyItsOwnLatestWriteForThisTerm) {
     ask_for_term_6();
     for (const auto& [known, status] : {std::pair{record(out_of_sync, "b", 6, 4), RecordStatus::current},

@@ -123,7 +123,9 @@ struct FailedPromotion : RecordExchange {
         know(before);
         agent.emplace(policy, state);
         learn(NodeSeen{});
-        std::deque outputs{last};
+        run_until_promotion(before, {last});
+    }
+    void run_until_promotion(const SyncRecord& before, std::deque<Output> outputs) {
         for (auto stored = to_string(before); !begins(ActionKind::promote); outputs.pop_front()) {
             ASSERT_FALSE(outputs.empty());
             answer(outputs.front(), stored, outputs);
@@ -193,6 +195,62 @@ TEST_F(FailedPromotion, DoesNotIfTheServerMayHaveCommitted) {
     fail();
     pass(1ms);
     EXPECT_FALSE(gives_back(Process::stopped, DataDirectoryRole::standby));
+}
+
+TEST_F(FailedPromotion, DoesNotIfTheServerWasSeenAsAPrimary) {
+    promote_after(record(in_sync, "b"));
+    a().role = Role::primary;
+    learn(NodeSeen{});
+    fail();
+    pass(1ms);
+    EXPECT_FALSE(gives_back(Process::stopped, DataDirectoryRole::standby));
+}
+
+TEST_F(FailedPromotion, DoesNotAfterAnotherAction) {
+    promote_after(record(in_sync, "b"));
+    fail();
+    pass(1ms);
+    view.host->directory_role = DataDirectoryRole::standby;
+    a().synchronous_standby_names = "*";
+    learn(NodeSeen{});
+    ASSERT_TRUE(last.begin);
+    learn(ActionEnded{*last.begin});
+    pass(1ms);
+    EXPECT_FALSE(gives_back(Process::stopped, DataDirectoryRole::standby));
+}
+
+TEST_F(FailedPromotion, LeavesTheRecordOfItsSuccessorAlone) {
+    promote_after(record(in_sync, "b"));
+    fail();
+    pass(1ms);
+    ASSERT_TRUE(gives_back(Process::stopped, DataDirectoryRole::standby));
+    EXPECT_FALSE(show(record(out_of_sync, "b", 9, 9)).record);
+}
+
+TEST_F(FailedPromotion, DoesNotUndoWhatThisNodeRecordedAsThePrimary) {
+    begin();
+    std::deque unanswered{last};
+    unanswered.front().record.reset();
+    lose(b());
+    unanswered.push_back(show(record(in_sync)));
+    ASSERT_EQ(written().state, out_of_sync);
+    pass(1ms);
+    a() = standby("a");
+    a().upstream.reset();
+    a().vote.emplace();
+    view.witnesses[0].vote.emplace();
+    view.host->directory_role = DataDirectoryRole::standby;
+    unanswered.push_back(learn(NodeSeen{}));
+    ASSERT_NO_FATAL_FAILURE(run_until_promotion(record(in_sync), unanswered));
+    fail();
+    pass(1ms);
+    EXPECT_FALSE(gives_back(Process::stopped, DataDirectoryRole::standby));
+}
+
+TEST_F(RecordExchange, PublishesWhenItsStallsAreForgotten) {
+    state.stalled_at = view.at;
+    begin();
+    EXPECT_EQ(read_word(word_in(agent->remark()), {}).stalls_end, view.taken_at + 5min);
 }
 
 TEST_F(RecordExchange, IsNoneWithoutAdaptiveDurabilityOrANode) {
