@@ -83,7 +83,8 @@ bool elects_by_promises(const State& before, const View& view, const Policy& pol
     // Who does not know which promotion its WAL is of could promise nothing; so a primary gets its mark first.
     const auto* local = view.local_node();
     const bool knows = local != nullptr && progress_of(*local, before);
-    return before.by_promises || ((all || told) && knows);
+    // An interrupted repair leaves no server to ask, but the others may need this node's promise.
+    return before.by_promises || ((all || told) && knows) || (told && awaits_new_source(view, before));
 }
 
 void record_promise(State& state, const Promise& promise) {

@@ -1,5 +1,6 @@
 #include "failover/repair.hpp"
 
+#include "failover/promises.hpp"
 #include "failover/readiness.hpp"
 #include "stepped_agent.hpp"
 #include "strict_cluster.hpp"
@@ -46,6 +47,16 @@ struct UnusableDirectory : StrictCluster {
     }
     void c_reports(const std::string& text) { c().rules[agent_session(called("c"))] = "quorum | promises " + text; }
 };
+
+TEST_F(UnusableDirectory, ItLearnsFromTheOthersThatTheyElectByPromises) {
+    state.by_promises = false;
+    EXPECT_TRUE(elects_by_promises(state, view, policy));
+    view.host->rewinding = false;
+    EXPECT_FALSE(elects_by_promises(state, view, policy)) << "its server will tell";
+    view.host->rewinding = true;
+    c().rules.clear();
+    EXPECT_FALSE(elects_by_promises(state, view, policy));
+}
 
 TEST_F(UnusableDirectory, ItPromisesToACandidateThatHasWhatItHadAcknowledged) {
     EXPECT_TRUE(status().misses && status().repairing && !status().abstains);
