@@ -101,6 +101,12 @@ bool outlived_successor(DecisionContext& context, const Observation& primary) {
     return true;
 }
 
+// What it has received beyond the fork may be a partial record, which PostgreSQL drops when it switches the timeline.
+bool has_replayed_past_fork(Observation standby, const Observation& primary) {
+    standby.received.reset();
+    return diverged(standby, primary) != false;
+}
+
 }  // namespace
 
 void leave_history(DecisionContext& context, const Observation& primary) {
@@ -146,15 +152,18 @@ void follow_primary(DecisionContext& context, const Observation& primary) {
     }
     // One history of a timeline has its mark everywhere. Or the WAL itself was compared with the primary's.
     const bool parted = awaits || (!streaming && state.parted_from == primary.node);
-    if (parted || diverged(local, primary).value_or(false)) return leave_history(context, primary);
+    const auto* node = policy.find(primary.node);
+    const bool points_there = node != nullptr && points_at(local, *node);
+    const bool has_diverged = diverged(local, primary).value_or(false) &&
+                              (!points_there || view.at >= until || has_replayed_past_fork(local, primary));
+    if (parted || has_diverged) return leave_history(context, primary);
     if (streaming) {
         if (restart_stalled_stream(context, primary)) return;
         context.say(Rule::follows, primary.node);
         if (policy.find_copy(local.node) == nullptr) keep_slots_synced(context, primary);
         return keep_name(context, primary);
     }
-    const auto* node = policy.find(primary.node);
-    if (hides_upstream(local) || (node != nullptr && points_at(local, *node))) return wait_for_stream(context, primary);
+    if (hides_upstream(local) || points_there) return wait_for_stream(context, primary);
     Facts facts;
     if (local.upstream) facts.push_back({"from", local.upstream->host + ":" + std::to_string(local.upstream->port)});
     facts.push_back({"to", primary.node.str()});

@@ -84,6 +84,19 @@ TEST_F(FailingStandby, IsRebuiltOnRequestIfItsStartDoesNotEnd) {
     EXPECT_EQ(with([&] { view.host->directory_role = DataDirectoryRole::unknown; }), "");
 }
 
+TEST_F(FailingStandby, IsNotRepairedForAPartialRecordBeyondTheFork) {
+    a().history = {{*b().timeline, *b().replayed}};
+    a().timeline = a().mark->timeline = Timeline{b().timeline->value + 1};
+    b().waits_for_wal = false;
+    const auto diverges = [&](auto change) {
+        return Variants::with(change, [&] { return says_rule(Rule::diverged); });
+    };
+    EXPECT_FALSE(diverges([&] { pass(15s - 1ms); }));
+    EXPECT_TRUE(diverges([&] { pass(15s); }));
+    EXPECT_TRUE(diverges([&] { b().replayed->value += 1; }));
+    EXPECT_TRUE(diverges([&] { b().upstream.reset(); }));
+}
+
 TEST_F(FailingStandby, FollowsAndIsThenRestarted) {
     EXPECT_EQ(after(2s - 1ms), "");
     EXPECT_EQ(with([&] { state.follows_in_vain = 1, policy.quorum = Quorum::any; }), "");
