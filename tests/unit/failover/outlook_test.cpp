@@ -468,6 +468,8 @@ TEST(Evidence, AFailoverSlotNeedsAPersistentCopyOnEachStandby) {
     EXPECT_EQ(alert.severity, Severity::warning);
     EXPECT_EQ(alert.facts, (Facts{{"slots", "orders"}, {"standbys", "b"}, {"unready", "orders"}}));
     EXPECT_FALSE(assess_logical_slots(cluster.view, called("c")));
+    cluster.a().inventory.emplace().slots = {{"orders", false, true, {}, {}, {}}};
+    cluster.b().inventory.emplace();
     cluster.lose(cluster.b());
     EXPECT_FALSE(assess_logical_slots(cluster.view));
 }

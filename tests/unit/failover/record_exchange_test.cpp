@@ -213,8 +213,10 @@ TEST_F(FailedPromotion, DoesNotAfterAnotherAction) {
     view.host->directory_role = DataDirectoryRole::standby;
     a().synchronous_standby_names = "*";
     learn(NodeSeen{});
-    ASSERT_TRUE(last.begin);
-    learn(ActionEnded{*last.begin});
+    ASSERT_TRUE(begins(ActionKind::set_sync_names));
+    ASSERT_FALSE(last.record);
+    view.at += 1ms;
+    ASSERT_FALSE(learn(ActionEnded{*last.begin}).begin);
     pass(1ms);
     EXPECT_FALSE(gives_back(Process::stopped, DataDirectoryRole::standby));
 }
