@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "failover/decide.hpp"
 #include "model/instance_hint.hpp"
 #include "output/units.hpp"
 
@@ -510,8 +509,14 @@ std::optional<std::string_view> special_advice(const Alert& alert) {
     if (alert.code == AlertCode::node_unreachable && has_reach(Reach::refused))
         return "; its host responds, but the server is down: see its log and `pgcm history` there, and run `pgcm "
                "rebuild {node|NODE}` if its data is damaged";
-    if (alert.code == AlertCode::node_unreachable && has({"sqlstate", std::string{failover::cannot_connect_now}}))
-        return "; check its server log, and run `pgcm rebuild {node|NODE}` if it is a standby whose start does not end";
+
+    // Damage can look like anything, such as a wrong password or a start that does not end.
+    constexpr auto too_many_connections = "53300";
+    const bool may_be_damaged =
+        std::ranges::count(alert.facts, "sqlstate", &Fact::key) > 0 && !has({"sqlstate", too_many_connections});
+    if (alert.code == AlertCode::node_unreachable && has_reach(Reach::rejecting) && may_be_damaged)
+        return "; check its server log, and run `pgcm config check`, or `pgcm rebuild {node|NODE}` if it is a damaged "
+               "standby";
 
     const bool of_reach = alert.code == AlertCode::node_unreachable || alert.code == AlertCode::witness_unreachable;
     if (of_reach && has_reach(Reach::rejecting)) return "; check its server log, and run `pgcm config check`";

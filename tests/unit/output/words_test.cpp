@@ -99,10 +99,12 @@ TEST(Words, FactsAreToldInTheirUnits) {
               "p1 is alive but refuses connections for 1 min 1 s now: sorry, too many clients (SQLSTATE 53300)");
 }
 
-TEST(Words, AStartThatDoesNotEndHasARemedy) {
-    const Facts facts{{"reach", "rejecting"}, {"sqlstate", "57P03"}};
-    const auto text = words(Alert{AlertCode::node_unreachable, Severity::warning, name("p1"), facts});
-    EXPECT_NE(text.find("`pgcm rebuild p1`"), std::string::npos) << text;
+TEST(Words, AnyRejectionButThatOfAFullServerMayNeedARebuild) {
+    for (const std::string sqlstate : {"57P03", "28P01", "3D000", "53300"}) {
+        const Facts facts{{"reach", "rejecting"}, {"sqlstate", sqlstate}};
+        const auto text = words(Alert{AlertCode::node_unreachable, Severity::warning, name("p1"), facts});
+        EXPECT_EQ(text.find("`pgcm rebuild p1`") == std::string::npos, sqlstate == "53300") << text;
+    }
 }
 
 TEST(Words, WhoeverAnswersIsNotToBeLookedFor) {
