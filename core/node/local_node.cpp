@@ -413,6 +413,8 @@ class LocalExecutor final : public ActionExecutor {
         else
             set = co_await server::set_parameter(session, setting, action.value, site.command_timeout);
         if (!set) co_return fail(set.error());
+        if (action.kind == ActionKind::set_sync_names && !action.value.empty())
+            co_await server::prompt_standbys(session);
         co_return setting + " is now '" + action.value + "'";
     }
 

@@ -92,4 +92,11 @@ asio::awaitable<Result<void>> verify_sync(Site& site, NodeName standby, std::str
     co_return co_await wait_for_flush(site, primary, std::move(standby));
 }
 
+asio::awaitable<void> prompt_standbys(postgres::Session& primary) {
+    std::string sql =
+        "SELECT set_config('synchronous_commit', 'local', true), lo_unlink(lo_creat(-1))"
+        " WHERE EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep')";
+    (void)co_await primary.query(std::move(sql), flush_timeout);
+}
+
 }  // namespace pgcm::server

@@ -15,4 +15,8 @@ asio::awaitable<Result<void>> verify_commits_alone(Site& site);
 // Succeeds if all later commits of the local primary wait by these names, and the standby has all earlier ones.
 asio::awaitable<Result<void>> verify_sync(Site& site, NodeName standby, std::string names);
 
+// After new names, waiting commits are released only by a standby's next reply, which may take 10 s while no WAL is
+// written. This writes some if any commit waits. Best effort.
+asio::awaitable<void> prompt_standbys(postgres::Session& primary);
+
 }  // namespace pgcm::server
