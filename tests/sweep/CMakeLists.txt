@@ -1,4 +1,4 @@
 # A sample. tests/sweep/run takes any seeds.
 pgcm_test(sweep GROUP sweep NEEDS root TIMEOUT 2400 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run 1-60 two:101-124
-    inodes:exhausted:standby:witness:remove volume:frozen:standby:witness:remove
+    inodes:exhausted:standby:witness:remove volume:frozen:standby:witness:remove volume:frozen:standby:witness:join
     PROPERTIES RUN_SERIAL TRUE)

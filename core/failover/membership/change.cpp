@@ -26,10 +26,6 @@ std::string witness_behind(const View& view, Edition edition) {
     return {};
 }
 
-bool are_commits_held(const Observation& primary) {
-    return primary.commit_wait > Policy{}.sync_degrade_after;
-}
-
 // A standby whose disk hangs still streams.
 std::string against_commits(const Observation& primary, const Policy& policy, const View& view) {
     return are_commits_held(primary) ? "it confirms no commits" : against_replication(primary, policy, Lsn{}, view);

@@ -92,11 +92,16 @@ std::string against_writing(const View& view, const Policy& policy) {
     return policy.members == Edition{} ? agent_behind(view, policy) : works_by_another(primary, view, policy);
 }
 
+bool are_commits_held(const Observation& primary) {
+    return primary.commit_wait > Policy{}.sync_degrade_after;
+}
+
 std::string against_change(const View& view, const Policy& policy) {
     if (auto why = against_writing(view, policy); !why.empty()) return why;
     if (must_be_written(view, policy)) return "the primary has not stored the current membership";
     if (auto why = too_few_informed(view, policy); !why.empty()) return why;
-    return agent_behind(view, policy);
+    // One whose disk hangs never stores the list, and the next version may be what releases the commits.
+    return are_commits_held(*primaries(view, cluster_system(view)).front()) ? "" : agent_behind(view, policy);
 }
 
 std::string too_few_informed(const View& view, const Policy& policy) {

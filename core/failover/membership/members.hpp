@@ -39,4 +39,7 @@ LeaseRecord by_new_list(LeaseRecord record, const Policy& before, const Policy& 
 // After that time nobody counts a vote any more that was given by an older list.
 nanoseconds changes_after(const Policy& policy);
 
+// One has waited for a standby longer than a working one takes.
+bool are_commits_held(const Observation& primary);
+
 }  // namespace pgcm::failover

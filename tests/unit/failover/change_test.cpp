@@ -132,6 +132,7 @@ TEST(MembersChange, asks_a_witness_in_the_place_of_a_standby_that_holds_commits_
     const auto policy = cluster_of(0b111, 1, {called("w")});
     ChangeRun c{change_of(policy, policy)};
     c.b().members = {};
+    c.agent_lags(true);
     EXPECT_EQ(c.run({0}), "wait");
     c.a().commit_wait = 6s;
     EXPECT_EQ(c.run({0, 0}), "w=2.1 target");
