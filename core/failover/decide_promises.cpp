@@ -132,7 +132,8 @@ std::optional<Asked> best_asking(const DecisionContext& context) {
 // ask in turn would take the promises from each other for ever.
 bool leaves_it_to_candidate(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!state.promise) return false;
+    // Once it has asked for a higher term, falling silent would make that candidate ask again.
+    if (!state.promise || state.asked > state.promise->term) return false;
     // This node's turn, the candidate's votes and the news of its promotion take about ten round trips.
     const auto patience = 2s + 10 * round_trip_to(view.find(state.promise->to));
     if (!state.promised_at || view.at >= *state.promised_at + patience) return false;
