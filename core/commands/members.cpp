@@ -120,7 +120,7 @@ class MembersCommand {
         if (!done && stored_.edition != before && can_undo()) {
             const auto undone = co_await undo();
             done.error().what +=
-                undone ? "; the change was undone" : "; it could not be undone: " + undone.error().what;
+                undone ? "; the change was undone" : "; its undo is not complete: " + undone.error().what;
         }
         if (done && failover::replaces_standby(planned_)) note_lost_standby();
         // An etcd that is lost for good must not keep the cluster from leaving it.

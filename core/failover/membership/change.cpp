@@ -79,8 +79,11 @@ std::optional<Error> MembershipChange::check_standby(const View& view, const Pol
     const auto why = could_continue_alone || could_use_another ? against_commits(primary, policy, view) : "";
     standby_lost_at_ = why.empty() ? std::nullopt : std::optional{standby_lost_at_.value_or(view.at)};
     if (view.at < standby_lost_at_.value_or(view.at) + policy.scan_period) return std::nullopt;
+
+    std::string standbys;
+    for (const auto& name : synchronous_candidates(policy, primary.node)) standbys += " " + name.str();
     return Error{ErrorCode::timeout, "the standby was lost during the change: " + why,
-                 "check `pgcm status`, then retry"};
+                 "check these nodes in `pgcm status`, then retry:" + standbys};
 }
 
 MembershipChange::Instruction MembershipChange::store_when_safe(const View& view, const Policy& policy) {

@@ -126,6 +126,7 @@ TEST(MembersChange, a_removal_ends_when_a_streaming_standby_confirms_nothing) {
     EXPECT_EQ(c.run({0, 1}), "wait wait");
     c.a().commit_wait = 5001ms;
     EXPECT_TRUE(c.run({0, 1}).ends_with("it confirms no commits"));
+    EXPECT_TRUE(std::get<Error>(c.machine.advance(c.view, c.policy)).hint.ends_with("retry: b"));
 }
 
 TEST(MembersChange, asks_a_witness_in_the_place_of_a_standby_that_holds_commits_up) {
