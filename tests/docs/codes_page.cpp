@@ -56,8 +56,8 @@ What an agent does to its node.
 {actions}.Sh FINDING CODES
 What the check of
 .Xr pgcm-config 1
-reports: first the condition, then why it matters.
-The command also prints the severity and the fix.
+reports.
+With each finding it prints the severity, why it matters, and the fix.
 {findings}.Sh SEE ALSO
 .Xr pgcm 1 ,
 .Xr pgcm-history 1 ,
@@ -129,7 +129,7 @@ std::string finding_item(FindingCode code) {
     auto condition = with_thresholds(note_of(docs::finding_conditions, code));
     if (condition.empty()) condition = preflight::told({code, Severity::warning, {}, {}}).what;
 
-    return fmt::format(".It Cm {}\n{}.br\n{}", name_of(code), prose(condition), prose(preflight::why(code)));
+    return fmt::format(".It Cm {}\n{}", name_of(code), prose(condition));
 }
 
 template <class Code>
