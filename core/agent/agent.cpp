@@ -136,7 +136,8 @@ std::string Agent::status_message() const {
         // A failed action is kept until it succeeds. The other hosts need it only as the cause of a node's trouble.
         auto alerts = own_alerts();
         const auto& local = *last_view_->local_node();
-        if (local.role == Role::primary || local.wal_receiver)
+        const bool is_in_doubt = node_checker_ && node_checker_->is_in_doubt();
+        if (local.role == Role::primary || (local.wal_receiver && !is_in_doubt))
             std::erase_if(alerts, [](const Alert& alert) { return alert.code == AlertCode::operation_failed; });
 
         // `pgcm status` calls no cluster healthy whose pooler may point at a standby.

@@ -239,6 +239,9 @@ void Agent::tell_end(const failover::ActionEnded& ended) {
         return around_.log.say(node::Level::info, "operation", text, {{"action", name}});
     }
 
+    constexpr std::array steps_of_promotion{ActionKind::detach, ActionKind::set_sync_names, ActionKind::promote};
+    if (node_checker_ && std::ranges::count(steps_of_promotion, ended.action.kind) > 0) node_checker_->doubt();
+
     Facts facts{{"action", name}, {"hint", ended.error->hint}};
     if (const auto failure = failover_.failures().find(name); failure != failover_.failures().end())
         facts.push_back({"again_in_ms", failure->second.pause.count()});

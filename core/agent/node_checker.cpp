@@ -124,8 +124,8 @@ void NodeChecker::observe(const View& view, const State& state, bool is_operatio
     if (std::exchange(most_wal_senders_, senders) < senders) due_at_ = std::min(due_at_, view.at + recheck_period);
 
     const bool was_reloaded = std::exchange(configuration_time_, loaded) != loaded;
-    if (was_reloaded) host_.reset();
-    if (was_reloaded || view.at >= due_at_) start(check_node(view));
+    if (was_reloaded || is_in_doubt()) host_.reset();
+    if (was_reloaded || is_in_doubt() || view.at >= due_at_) start(check_node(view));
 }
 
 void NodeChecker::start(asio::awaitable<void> check) {
@@ -162,6 +162,7 @@ asio::awaitable<void> NodeChecker::check_node(View view) {
             of_node_.push_back(alert_for(result, *config_.local));
     }
     suspected_ = std::move(results);
+    if (doubted_at_ <= view.at) doubted_at_.reset();
     due_at_ = clock_.now() + (suspected_.empty() && of_files_.empty() ? check_period : recheck_period);
 }
 

@@ -23,6 +23,10 @@ class NodeChecker {
     void stop();
     Alerts alerts() const;
 
+    // A step towards a promotion has failed. The node is in doubt until a check that begins after now has ended.
+    void doubt() { doubted_at_ = clock_.now(); }
+    bool is_in_doubt() const { return doubted_at_.has_value(); }
+
   private:
     void start(boost::asio::awaitable<void> check);
     boost::asio::awaitable<void> check_node(View view);
@@ -58,6 +62,7 @@ class NodeChecker {
     std::string missing_relation_, relations_checked_for_;  // the latter is a QuickCheck::relation_stamp
     BootTime relations_not_before_{}, failed_at_{}, marker_due_at_{};
     std::optional<bool> is_marked_damaged_;
+    std::optional<BootTime> doubted_at_;
 };
 
 }  // namespace pgcm::agent

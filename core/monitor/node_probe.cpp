@@ -23,6 +23,8 @@ constexpr milliseconds full_server_retry = 5s;
 constexpr nanoseconds slow_answer_half_life = 5min;
 // A reload of the configuration tells itself. What the role was granted since does not.
 constexpr milliseconds settings_last = 60s;
+// A GRANT needs no reload, and promises are not used until the agent has seen it.
+constexpr milliseconds incomplete_settings_last = 5s;
 constexpr milliseconds inventory_patience = 5s;  // of somebody who waits for it
 // Anybody who may log in may NOTIFY, and as often as they like.
 constexpr milliseconds between_notifications = 100ms;
@@ -146,7 +148,8 @@ asio::awaitable<postgres::Answer<void>> NodeProbe::ask_status(Observation& seen,
         session_.close();
         return tl::unexpected(postgres::Failure{Reach::rejecting, {}, std::move(what)});
     };
-    bool anew = !settings_ || clock_.now() - settings_at_ >= settings_last;
+    const auto lifetime = settings_ && !settings_->seen.missing.empty() ? incomplete_settings_last : settings_last;
+    bool anew = !settings_ || clock_.now() - settings_at_ >= lifetime;
     std::string status;
     BootTime answered_at;
     for (bool asks = true; asks;) {

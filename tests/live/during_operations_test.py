@@ -50,6 +50,21 @@ class RollingRestart(WithWitness):
         self.assert_recovers()
 
 
+class FailedTarget(WithWitness):
+    def test_target_that_failed_is_not_called_healthy(self):
+        file = self.standby.data / "postgresql.conf"
+        away = file.rename(file.with_suffix(".away"))
+        self.assertNotEqual(self.pgcm("switchover", "--yes").code, 0)
+
+        def knows_cause():
+            status = self.cluster.status(self.primary)
+            self.assertNotEqual(status["verdict"], "healthy")
+            return "start_would_fail" in [alert["code"] for alert in status["alerts"]]
+        until("the check of the standby", knows_cause)
+        away.rename(file)
+        self.assert_recovers()
+
+
 class Replacement:
     def test_1_change_that_loses_its_standby_is_undone(self):
         with concurrent.futures.ThreadPoolExecutor() as background:
