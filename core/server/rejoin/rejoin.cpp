@@ -14,6 +14,12 @@ static bool is_of_postgres(RejoinMethod method) {
     return method == RejoinMethod::rewind || method == RejoinMethod::basebackup;
 }
 
+static std::vector<RejoinMethod> clone_methods(const ServerSettings& settings) {
+    auto methods = settings.methods;
+    std::erase(methods, RejoinMethod::rewind);
+    return methods.empty() ? std::vector{RejoinMethod::basebackup} : methods;
+}
+
 std::string program_of(RejoinMethod method) {
     return (is_of_postgres(method) ? "pg_" : "") + std::string{name_of(method)};
 }
@@ -162,10 +168,9 @@ asio::awaitable<std::string> Rejoin::hazard_of(RejoinMethod method) {
 
 asio::awaitable<Result<std::vector<RejoinMethod>>> Rejoin::possible() {
     auto methods = settings().methods;
-    if (request_.method == Method::clone) {
-        std::erase(methods, RejoinMethod::rewind);
-        if (methods.empty()) methods = {RejoinMethod::basebackup};
-    } else if (request_.method != Method::automatic)
+    if (request_.method == Method::clone)
+        methods = clone_methods(settings());
+    else if (request_.method != Method::automatic)
         methods = {static_cast<RejoinMethod>(static_cast<int>(request_.method) - 1)};  // the same, in the same order
     std::vector<RejoinMethod> possible;
     std::string reasons;
@@ -409,7 +414,8 @@ asio::awaitable<Result<OperationReport>> rejoin(Site& site, RejoinRequest reques
     std::optional<OperationFile> before = previous ? std::move(*previous) : std::nullopt;
     OperationFile file;
     file.to = request.to.str();
-    file.method = name_of(request.method);
+    file.method = request.method == Method::clone ? name_of(clone_methods(site.server.settings()).front())
+                                                  : name_of(request.method);
     file.has_all_commits = previous && (!before || before->operation != "rejoin" || before->has_all_commits);
     file.why = request.why;
     file.started = std::chrono::floor<milliseconds>(site.server.data().clock().wall());
