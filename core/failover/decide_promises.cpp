@@ -128,12 +128,16 @@ std::optional<Asked> best_asking(const DecisionContext& context) {
     return best;
 }
 
+bool has_promised_since_asking(const State& state) {
+    return state.promise && state.promise->term > state.asked;
+}
+
 // The candidate that has this node's promise still asks for the others'. For a while nobody gets in its way: two that
 // ask in turn would take the promises from each other for ever.
 bool leaves_it_to_candidate(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     // Once it has asked for a higher term, falling silent would make that candidate ask again.
-    if (!state.promise || state.asked > state.promise->term) return false;
+    if (!has_promised_since_asking(state)) return false;
     // This node's turn, the candidate's votes and the news of its promotion take about ten round trips.
     const auto patience = 2s + 10 * round_trip_to(view.find(state.promise->to));
     if (!state.promised_at || view.at >= *state.promised_at + patience) return false;
@@ -215,8 +219,10 @@ bool may_ask_now(DecisionContext& context, const Election& election, BootTime lo
 
 // The term that this node asks for, or is about to publish. 0: it is no candidate.
 Term term_asked_by(const NodeName& node, const Word& word) {
-    if (word.promise) return word.promise->to == node ? word.promise->term : 0;
-    return word.misses ? word.above : 0;
+    if (word.promise && word.promise->to == node) return word.promise->term;
+    // Between two requests it shows its older promise to another node.
+    const bool has_asked_since = word.above > word.promise.value_or(Promise{}).term;
+    return word.misses && has_asked_since ? word.above : 0;
 }
 
 // Two that ask in turn would take the promises from each other for ever: who was outbid gives the other one time. Of
@@ -263,9 +269,8 @@ bool asks_in_vain(const Observation& node, const Word& word, const Progress& own
 // last.
 Term term_to_ask(const DecisionContext& context, const Progress& own) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    const bool overtaken = state.promise && state.promise->term > state.asked;  // by its own promise to another one
-    const bool asks =
-        !overtaken && state.asked_at && state.no_primary_since && *state.asked_at >= *state.no_primary_since;
+    const bool asks = !has_promised_since_asking(state) && state.asked_at && state.no_primary_since &&
+                      *state.asked_at >= *state.no_primary_since;
     // Enough have promised it: nobody else can lead with it, unless this node needs no promise but its own.
     const auto needed = promises_needed(view, state, policy);
     if (asks && needed > 1 && promised_to_us(state.asked, own, view, policy) >= needed) return state.asked;

@@ -60,6 +60,15 @@ TEST_F(TheCandidatesTerm, DoesNotOutbidACandidateThatIsAheadAndUnreachable) {
     EXPECT_EQ(term_beside("promise=8:a wal=5:0/5001"), promise(9, "b"));
 }
 
+TEST_F(TheCandidatesTerm, WaitsForARivalThatStillShowsAnOlderPromise) {
+    says("c", "promises misses_primary above=8 promise=7:a");
+    EXPECT_FALSE(decide().promises);
+    says("c", "promises misses_primary above=8 promise=8:a");
+    EXPECT_EQ(decide().promises, promise(9, "b"));
+    says("c", "promises above=8 promise=7:a");
+    EXPECT_EQ(decide().promises, promise(9, "b"));
+}
+
 TEST_F(TheCandidatesTerm, ExceedsWhatBindsAnotherNode) {
     says("c", "promises misses_primary above=6");
     EXPECT_EQ(decide().promises, promise(7, "b"));
