@@ -32,18 +32,33 @@ void Draft::set_text(std::string_view key, std::string_view text, std::string_vi
     set(key, toml_readable(text), origin);
 }
 
-void Draft::warn(std::string text) {
+void Draft::warn(std::string text, Weight weight) {
     // The name of a file or a node could end the comment, or make it invalid.
     const bool is_valid = is_utf8(text);
     const auto is_unfit = [is_valid](unsigned char c) { return c < 0x20 || c == 0x7F || (c > 0x7F && !is_valid); };
     std::ranges::replace_if(text, is_unfit, '?');
-    if (std::ranges::find(warnings_, text) == warnings_.end()) warnings_.push_back(std::move(text));
+    auto& list = weight == Weight::loses_data ? losses_ : weight == Weight::cosmetic ? cosmetic_ : actions_;
+    if (std::ranges::count(list, text) == 0) list.push_back(std::move(text));
+}
+
+std::vector<std::string> Draft::warnings() const {
+    auto all = losses_;
+    for (auto& loss : all) loss.insert(0, "CAN LOSE DATA OR SLOTS: ");
+    all.insert(all.end(), actions_.begin(), actions_.end());
+    if (!cosmetic_.empty())
+        all.push_back(fmt::format("{} more that need no action are listed at the end of the file", cosmetic_.size()));
+    return all;
 }
 
 std::string Draft::toml() const {
     auto text = "# Converted by `pgcm config import`; see pgcm.toml(5). The comments name Patroni's keys.\n" + keys_;
-    if (!warnings_.empty()) text += "\n# To review:\n";
-    for (const auto& warning : warnings_) text += as_list_item(warning);
+    const auto append = [&](std::string_view heading, const std::vector<std::string>& list) {
+        if (!list.empty()) text += fmt::format("\n# {}:\n", heading);
+        for (const auto& warning : list) text += as_list_item(warning);
+    };
+    append("Can lose data or slots", losses_);
+    append("To review", actions_);
+    append("Needs no action", cosmetic_);
     return text;
 }
 

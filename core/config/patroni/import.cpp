@@ -46,9 +46,10 @@ class Conversion {
     std::string setting(const std::string& key) const { return inputs_.cluster_key(key); }
 
     // Patroni prefers the node's file to the dynamic configuration for the keys of its section postgresql.
-    std::pair<Document*, std::string> locate(const std::string& key) const {
-        if (file_.has(key)) return {&file_, key};
-        return {&settings_, setting(key)};
+    std::pair<Document*, std::string> locate(const std::string& key) {
+        if (!file_.has(key)) return {&settings_, setting(key)};
+        (void)settings_.text(setting(key));  // it is overridden, so it counts as converted
+        return {&file_, key};
     }
     std::optional<std::string> postgresql_text(const std::string& name) {
         const auto [document, key] = locate("postgresql." + name);
@@ -96,7 +97,8 @@ class Conversion {
         if (!is_strict)
             draft_.warn(
                 "without synchronous_mode_strict, Patroni promotes only a synchronous standby, but pgcm also promotes "
-                "one that may lack commits; set cluster.durability = \"strict\" to prevent that");
+                "one that may lack commits; set cluster.durability = \"strict\" to prevent that",
+                Weight::loses_data);
     }
 
     // Patroni resolves relative paths in its working directory, which is not known here.
@@ -157,7 +159,8 @@ class Conversion {
             draft_.set_text("watchdog", file_.text("watchdog.device").value_or("/dev/watchdog"), "watchdog.device");
 
         if (!has_etcd && nodes_.count == 2)
-            draft_.warn("two nodes alone have no lease, so both could become primary; add a witness or set lease.etcd");
+            draft_.warn("two nodes alone have no lease, so both could become primary; add a witness or set lease.etcd",
+                        Weight::loses_data);
     }
 
     void convert_sync() {
@@ -169,7 +172,8 @@ class Conversion {
         draft_.set_text("mode", uses_quorum_ ? "quorum" : "priority", "synchronous_mode");
         const auto count = std::max<std::int64_t>(amount("synchronous_node_count").value_or(1), 1);
         draft_.set("count", std::to_string(std::min(count, nodes_.promotable - 1)), "synchronous_node_count");
-        if (count >= nodes_.promotable) draft_.warn("synchronous_node_count was lowered to the number of standbys");
+        if (count >= nodes_.promotable)
+            draft_.warn("synchronous_node_count was lowered to the number of standbys", Weight::loses_data);
     }
 
     void convert_rejoin() {
@@ -206,7 +210,8 @@ class Conversion {
             draft_.set_text("before_promote", document->text(key).value_or(""), "postgresql.pre_promote");
             draft_.warn(
                 "unlike Patroni, pgcm still promotes if hooks.before_promote exceeds hooks.timeout; to call "
-                "sudo there, see the comments in pgcm-watch.service");
+                "sudo there, see the comments in pgcm-watch.service",
+                Weight::loses_data);
         }
 
         draft_.section("[log]");
@@ -217,7 +222,8 @@ class Conversion {
         if (!inputs_.dynamic)
             draft_.warn(
                 "bootstrap.dcs has only the settings that the cluster began with; for the present ones, also "
-                "specify the output of: patronictl show-config");
+                "specify the output of: patronictl show-config",
+                Weight::loses_data);
         if (inputs_.members.empty() && nodes_.count == 1)
             draft_.warn(
                 "the result has only one node; for the others, also specify their patroni.yml, or the output "

@@ -47,6 +47,17 @@ Result<void> read_members(const Tree& rows, const std::string& name, Inputs& inp
     return {};
 }
 
+// Patroni also reads these from its section postgresql, where Spilo writes them.
+Tree with_identity_at_top(Tree file) {
+    for (const auto* key : {"name", "scope"}) {
+        if (!file.contains("postgresql") || !file["postgresql"].contains(key)) continue;
+        Tree value = file["postgresql"][key];
+        file["postgresql"].erase(key);
+        if (!file.contains(key)) file[key] = std::move(value);
+    }
+    return file;
+}
+
 Result<void> read_input(const InputFile& file, Inputs& inputs) {
     const auto tree = parse_yaml(file.text, file.name);
     if (!tree) return fail(tree.error());
@@ -55,7 +66,7 @@ Result<void> read_input(const InputFile& file, Inputs& inputs) {
 
     const auto is_there = [&](const char* key) { return tree->contains(key); };
     if (std::ranges::any_of(local_keys, is_there)) {
-        inputs.files.emplace_back(file.name, *tree);
+        inputs.files.emplace_back(file.name, with_identity_at_top(*tree));
         return {};
     }
     if (!std::ranges::any_of(dynamic_keys, is_there))

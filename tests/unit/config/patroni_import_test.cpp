@@ -315,5 +315,22 @@ TEST(PatroniImport, tells_yaml_from_a_config_ini) {
     EXPECT_TRUE(is_patroni_file({"empty.yml", ""}));
 }
 
+TEST(PatroniWarnings, BeginWithLossesAndFoldTheCosmetic) {
+    const auto outcome = converted({node_file, three_members, "ttl: 30\nslots: {debezium: {type: logical}}\n"});
+    EXPECT_TRUE(outcome.warnings.starts_with("CAN LOSE DATA OR SLOTS: file3: not converted: slots.debezium"))
+        << outcome.warnings;
+    EXPECT_TRUE(outcome.warns("postgresql.callbacks"));
+    EXPECT_FALSE(outcome.warns("namespace"));
+    EXPECT_NE(outcome.toml.find("namespace"), std::string::npos);
+}
+
+TEST(PatroniFiles, MayBeShapedLikeThoseOfSpilo) {
+    const auto outcome =
+        converted({"scope: s\nbootstrap: {dcs: {postgresql: {use_pg_rewind: true}}}\n"
+                   "postgresql: {name: p1, connect_address: p1, use_pg_rewind: true}\n"});
+    EXPECT_EQ(outcome.config.nodes.at(0).name.str(), "p1");
+    EXPECT_FALSE(outcome.warns("not converted")) << outcome.warnings;
+}
+
 }  // namespace
 }  // namespace pgcm::config::patroni
