@@ -6,6 +6,9 @@
 #include <array>
 
 #include "config/values.hpp"
+#include "os/files.hpp"
+#include "os/host.hpp"
+#include "postgres/password.hpp"
 
 namespace pgcm::config {
 namespace {
@@ -63,6 +66,18 @@ bool may_use_socket(const Conninfo& conninfo) {
     });
 }
 
+// Whether the file has a password of that role for every host. An empty role stands for all.
+bool has_password_for_any_host(const std::string& passfile, const std::string& role) {
+    constexpr std::size_t role_field = 3, most_bytes = 1 << 20;
+    const auto lines = postgres::split(read_whole(passfile, most_bytes, Pipe::passed_over).value_or(""), '\n');
+    return std::ranges::any_of(lines, [&](const std::string& line) {
+        const auto fields = postgres::split(line, ':');
+        if (fields.size() <= role_field + 1 || fields.front() != "*") return false;
+        const bool is_escaped = (fields[1] + fields[2] + fields[role_field]).find('\\') != std::string::npos;
+        return role.empty() || is_escaped || fields[role_field] == "*" || fields[role_field] == role;
+    });
+}
+
 class ConninfoFilter {
   public:
     explicit ConninfoFilter(const Config& file) : file_(file) {
@@ -86,12 +101,16 @@ class ConninfoFilter {
     // A witness is another server, with roles of its own.
     void restrict_witness(Witness& witness) {
         restrict_keywords("witness.conninfo", witness.name, witness.conninfo);
-        const bool is_in_file = std::ranges::any_of(trusted_, [&](const Conninfo& known) {
-            return known.addresses() == witness.conninfo.addresses() &&
-                   known.get("user") == witness.conninfo.get("user");
-        });
-        if (!is_in_file && may_use_socket(witness.conninfo))
-            restrict_role("witness.conninfo", witness.name, witness.conninfo);
+        if (is_in_file(witness.conninfo)) return;
+        if (may_use_socket(witness.conninfo)) restrict_role("witness.conninfo", witness.name, witness.conninfo);
+        restrict_password("witness.conninfo", witness.name, witness.conninfo, witness.conninfo.get("user"));
+    }
+
+    void restrict_pooler(Pooler& pooler) {
+        restrict_keywords("pooler.conninfo", pooler.name, pooler.conninfo);
+        if (is_in_file(pooler.conninfo)) return;
+        restrict_password("pooler.conninfo", pooler.name, pooler.conninfo,
+                          pooler.conninfo.get("user").value_or(own_role()));
     }
 
     void restrict_keywords(const std::string& key, const NodeName& member, Conninfo& conninfo) {
@@ -107,17 +126,60 @@ class ConninfoFilter {
     std::vector<Override> removed() && { return std::move(removed_); }
 
   private:
-    // Without a role libpq takes the name of the system user.
-    void restrict_role(const std::string& key, const NodeName& member, Conninfo& conninfo) {
-        const auto role = conninfo.get("user");
-        const auto has_role = [&](const Node& node) {
-            return node.conninfo.get("user") == role || local_reach(node).get("user") == role;
-        };
-        if (role == default_role || std::ranges::any_of(file_.nodes, has_role)) return;
+    bool is_in_file(const Conninfo& conninfo) const {
+        return std::ranges::any_of(trusted_, [&](const Conninfo& known) {
+            return known.addresses() == conninfo.addresses() && known.get("hostaddr") == conninfo.get("hostaddr") &&
+                   known.get("user") == conninfo.get("user");
+        });
+    }
 
-        conninfo.set("user", file_.nodes.empty() ? std::string{default_role}
-                                                 : file_.nodes.front().conninfo.get("user").value_or(""));
+    std::string own_role() const {
+        return file_.nodes.empty() ? std::string{default_role} : file_.nodes.front().conninfo.get("user").value_or("");
+    }
+
+    // Without a role libpq takes the name of the system user.
+    bool is_own_role(const std::optional<std::string>& role) const {
+        return role == default_role || role == own_role() || std::ranges::any_of(file_.nodes, [&](const Node& node) {
+                   return node.conninfo.get("user") == role || local_reach(node).get("user") == role;
+               });
+    }
+
+    void restrict_role(const std::string& key, const NodeName& member, Conninfo& conninfo) {
+        if (is_own_role(conninfo.get("user"))) return;
+        conninfo.set("user", own_role());
         record(key, member, "user");
+    }
+
+    // Whether libpq could send a password that was not stored for this very host. It looks the password up by host,
+    // but connects to hostaddr.
+    bool may_send_stray_password(const Conninfo& conninfo, const std::string& role) const {
+        if (conninfo.get("hostaddr") && conninfo.get("host")) return true;
+        if (has_password_for_any_host(postgres::passfile_for(conninfo), role)) return true;
+        if (conninfo.get("passfile") || !is_superuser()) return false;
+
+        // Root loads the configuration before it becomes the agent's user.
+        const std::array users{owner_name(file_.state_dir), owner_name(file_.server.data_dir), file_.server.run_as};
+        return std::ranges::any_of(users, [&](const std::string& user) {
+            const auto account = account_of(user).value_or(std::nullopt);
+            return account && has_password_for_any_host(account->home + "/.pgpass", role);
+        });
+    }
+
+    // The server may ask for the password in clear text, and whoever stored its address knows only that of pgcm's role.
+    void restrict_password(const std::string& key, const NodeName& member, Conninfo& conninfo,
+                           const std::optional<std::string>& role) {
+        const auto passfile = conninfo.get("passfile");
+        const bool has_own_file = !passfile || std::ranges::any_of(file_.nodes, [&](const Node& node) {
+            return node.conninfo.get("passfile") == passfile;
+        });
+        if ((is_own_role(role) && has_own_file) || !may_send_stray_password(conninfo, role.value_or(""))) return;
+
+        conninfo.set("user", own_role());
+        if (!has_own_file) conninfo.set("passfile", "");
+        record(key, member, is_own_role(role) ? "passfile" : "user");
+        removed_.back().hint =
+            "name its host instead of * in the password file, and use no hostaddr; or add the same conninfo to "
+            "pgcm.toml on every host";
     }
 
     void record(const std::string& key, const NodeName& member, const std::string& keyword) {
@@ -143,7 +205,7 @@ std::vector<Override> restrict_stored_conninfos(Config& config, const Config& fi
     ConninfoFilter filter{file};
     for (auto& node : config.nodes) filter.restrict_node(node);
     for (auto& witness : config.witnesses) filter.restrict_witness(witness);
-    for (auto& pooler : config.poolers) filter.restrict_keywords("pooler.conninfo", pooler.name, pooler.conninfo);
+    for (auto& pooler : config.poolers) filter.restrict_pooler(pooler);
     return std::move(filter).removed();
 }
 

@@ -1,7 +1,9 @@
 #include "config/stored_conninfo.hpp"
 
 #include <gtest/gtest.h>
+#include <random>
 
+#include "os/files.hpp"
 #include "sample.hpp"
 
 namespace pgcm::config {
@@ -43,6 +45,26 @@ TEST(StoredConninfo, MayRepeatTheFile) {
 TEST(StoredConninfo, OfAWitnessHasItsOwnRoleExceptOnASocket) {
     EXPECT_EQ(refused(witness_with("host=w user=voter")), "");
     EXPECT_EQ(refused(witness_with("host=/run/postgresql user=postgres")), "user;");
+}
+
+TEST(StoredConninfo, SendsOnlyAPasswordThatIsStoredForItsHost) {
+    const auto path = testing::TempDir() + "pgcm-stored-passfile-" + std::to_string(std::random_device{}());
+    ASSERT_TRUE(write_unsynced(path, "w:*:*:voter:a\n*:*:*:postgres:b\n*:*:*:pgcm:c\n"));
+    const auto passfile = " passfile=" + path;
+    const auto file = two_nodes + "[[node]]\nname = \"p3\"\nconninfo = \"host=p3" + passfile + "\"\n";
+
+    for (const std::string section : {"witness", "pooler"}) {
+        const auto member = [&](const std::string& conninfo) {
+            return "[[" + section + "]]\nname = \"w\"\nconninfo = \"" + conninfo + passfile + "\"\n";
+        };
+        EXPECT_EQ(refused(member("host=w user=voter"), file), "");
+        EXPECT_EQ(refused(member("host=w user=pgcm"), file), "");
+        EXPECT_EQ(refused(member("host=w user=postgres"), file), "user;");
+        EXPECT_EQ(refused(member("host=w user=postgres"), file + member("host=w user=postgres")), "");
+        EXPECT_EQ(refused(member("host=w hostaddr=192.0.2.1 user=voter"), file + member("host=w user=voter")), "user;");
+        EXPECT_EQ(refused(member("host=w user=pgcm")), "passfile;");
+    }
+    EXPECT_TRUE(remove_file(path));
 }
 
 }  // namespace
