@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 
 #include "config/nearest.hpp"
 #include "options.hpp"
@@ -61,7 +62,28 @@ std::string superfluous(const CLI::App& app) {
     return words.empty() ? "" : words.front();
 }
 
+// The commands of patronictl that pgcm has under another name.
+std::optional<Error> counterpart_of(const std::string& word) {
+    static const std::map<std::string, std::string> counterparts{
+        {"list", "pgcm status"},
+        {"topology", "pgcm status"},
+        {"reinit", "pgcm rebuild NODE"},
+        {"failover", "pgcm switchover --to NODE; if the primary is lost, run on a standby: pgcm promote"},
+        {"edit-config",
+         "pgcm config set KEY=VALUE; for PostgreSQL: pgcm settings SETTING=VALUE, or pgcm hba add ENTRY"},
+        {"show-config", "pgcm config show; for PostgreSQL: pgcm settings"},
+        {"reload", "sudo systemctl reload pgcm-watch"},
+        {"flush", "pgcm operation --cancel"}};
+    const auto found = counterparts.find(word);
+    if (found == counterparts.end()) return std::nullopt;
+    return Error{ErrorCode::usage, fmt::format("pgcm has no command \"{}\", which is one of patronictl", word),
+                 found->second};
+}
+
 Error unexpected(const CLI::App& app, const CLI::App* command) {
+    if (const auto words = app.remaining(); command == &app && !words.empty())
+        if (auto error = counterpart_of(words.front())) return *error;
+
     const auto word = superfluous(app);
     const auto name = name_of(command);
     if (word.starts_with("-")) {

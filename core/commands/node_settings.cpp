@@ -4,6 +4,7 @@
 
 #include <boost/asio/this_coro.hpp>
 
+#include "config/key_hints.hpp"
 #include "node/admin/superuser.hpp"
 #include "node/reload.hpp"
 
@@ -27,7 +28,22 @@ constexpr std::string_view original_sql = R"(WITH entry AS (
     (SELECT CASE WHEN setting <> '' THEN sourcefile || ':' || sourceline END
        FROM entry WHERE NOT auto ORDER BY seqno DESC LIMIT 1),
     CASE WHEN context = 'postmaster' THEN setting END, source
-  FROM pg_catalog.pg_settings WHERE lower(name) = {0})";
+  FROM (SELECT) one LEFT JOIN pg_catalog.pg_settings ON lower(name) = {0})";
+
+// Whether {0} belongs to a library that is not loaded yet, but is in the files or in the new lists {1}. The prefix of
+// its parameters is a part of its name, as "cron" of pg_cron. An unknown parameter that is in a file can be changed
+// too.
+constexpr std::string_view unloaded_sql = R"(WITH wanted (name, prefix) AS (SELECT {0}::text, split_part({0}, '.', 1))
+  SELECT NOT EXISTS (SELECT FROM pg_catalog.pg_settings s WHERE starts_with(lower(s.name), prefix || '.'))
+    AND (strpos({1}, prefix) > 0 OR EXISTS (SELECT FROM pg_catalog.pg_file_settings f
+          WHERE lower(f.name) = wanted.name OR f.name ILIKE '%preload_libraries' AND strpos(setting, prefix) > 0))
+  FROM wanted)";
+
+std::string hint_for_unknown(const Parameter& change) {
+    if (const auto command = config::how_to_set_own_key(change.name, change.value)) return *command;
+    if (change.name.find('.') == std::string::npos) return "SELECT name FROM pg_settings";
+    return "check the name, and add its library to shared_preload_libraries in the same command";
+}
 
 postgres::Conninfo remote_conninfo(config::Config config, const NodeName& node) {
     config.local.reset();
@@ -70,16 +86,42 @@ asio::awaitable<Result<void>> NodeSettings::check_privileges(const std::vector<P
     const auto found = co_await server_.get("read the privileges on", std::move(sql));
     if (!found) co_return fail(found.error());
     const auto denied = found->single();
-    uses_agent_ = denied.has_value();
+    if (auto known = co_await find_unloaded(changes); !known) co_return known;
+    uses_agent_ = denied || !unloaded_.empty();
     if (!uses_agent_) co_return Result<void>{};
 
     auto opened = co_await admin_.open();
-    if (opened || opened.error().code != ErrorCode::refused) co_return opened;
+    if (opened || !denied || opened.error().code != ErrorCode::refused) co_return opened;
     auto hint = opened.error().hint;
     if (has_grants) hint += fmt::format("; or run: GRANT ALTER SYSTEM ON PARAMETER {} TO {}", *denied, role_);
     co_return fail(fmt::format("could not set {} on {}: permission denied for role {}, and {}", *denied,
                                server_.called(), role_, opened.error().what),
                    hint);
+}
+
+asio::awaitable<Result<void>> NodeSettings::find_unloaded(const std::vector<Parameter>& changes) {
+    std::string libraries;
+    for (const auto& change : changes)
+        if (change.name.ends_with("_preload_libraries")) libraries += change.value + ",";
+
+    for (const auto& change : changes) {
+        if (change.name.find('.') == std::string::npos || config::how_to_set_own_key(change.name)) continue;
+        auto sql = fmt::format(unloaded_sql, postgres::Session::quote_literal(change.name),
+                               postgres::Session::quote_literal(libraries));
+        const auto found = co_await server_.get("read the settings of", std::move(sql));
+        if (!found) co_return fail(found.error());
+        if (found->single() == "t") unloaded_.insert(change.name);
+    }
+    co_return Result<void>{};
+}
+
+// Before version 17, ALTER SYSTEM takes an unknown parameter only if its session has a placeholder for it.
+asio::awaitable<Result<postgres::Table>> NodeSettings::alter_system(std::string name, std::string sql) {
+    if (unloaded_.contains(name)) {
+        auto placeholder = fmt::format("SELECT pg_catalog.set_config('{}', '', true)", name);
+        (void)co_await run_privileged(std::move(placeholder));  // may fail once a restart has loaded the library
+    }
+    co_return co_await run_privileged(std::move(sql));
 }
 
 asio::awaitable<Result<postgres::Table>> NodeSettings::run_privileged(std::string sql) {
@@ -125,9 +167,9 @@ asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& cha
     if (!found)
         co_return operation::failed_to(fmt::format("set {} on {}", change.name, server_.called()), found.error());
     const auto operation = fmt::format("cannot set {} on {}: ", change.name, server_.called());
-    if (found->rows.empty())
-        co_return fail(ErrorCode::usage, operation + "unrecognized configuration parameter",
-                       "SELECT name FROM pg_settings");
+    const bool is_unloaded = unloaded_.contains(change.name);
+    if (const auto& source = found->rows.at(0).at(3); !source && !is_unloaded)
+        co_return fail(ErrorCode::usage, operation + "unrecognized configuration parameter", hint_for_unknown(change));
 
     const auto& row = found->rows.front();
     const auto& in_auto_conf = row.at(0);
@@ -145,8 +187,8 @@ asio::awaitable<Result<void>> NodeSettings::record_original(const Parameter& cha
                        operation + "ALTER SYSTEM cannot override " + *other_file + " with an empty list",
                        "remove that line, then repeat the command");
 
-    affects_start_ =
-        affects_start_ || running || change.name.starts_with("ssl") || change.name == "dynamic_library_path";
+    affects_start_ = affects_start_ || running || is_unloaded || change.name.starts_with("ssl") ||
+                     change.name == "dynamic_library_path";
     auto& original = originals_[change.name];
     original.restore_file = reset_statement(change.name);
     // An invalid list is not restored: the server could not use it.
@@ -178,7 +220,7 @@ asio::awaitable<Result<std::string>> NodeSettings::value_after_reset(std::string
 
 asio::awaitable<Result<void>> NodeSettings::apply(const Parameter& change) {
     auto sql = set_statement(change).value();
-    const auto written = co_await run_privileged(std::move(sql));
+    const auto written = co_await alter_system(change.name, std::move(sql));
     originals_.at(change.name).changed = written || written.error().code == ErrorCode::timeout;
     if (!written)
         co_return operation::failed_to(fmt::format("set {} on {}", change.name, server_.called()), written.error());
@@ -200,7 +242,7 @@ asio::awaitable<Result<void>> NodeSettings::undo(const std::vector<Parameter>& c
             const auto written = co_await run_privileged(original.restore_running);
             if (written) (void)co_await reload();
         }
-        const auto restored = co_await run_privileged(original.restore_file);
+        const auto restored = co_await alter_system(change.name, original.restore_file);
         if (!restored) co_return operation::failed_to("restore the settings of " + server_.called(), restored.error());
         if (auto reloaded = co_await reload(); !reloaded) co_return reloaded;
         original.changed = false;

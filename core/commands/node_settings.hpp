@@ -1,6 +1,7 @@
 #pragma once
 // Reads, changes and restores the configuration parameters of one server.
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,9 @@ class NodeSettings {
 
     // By the agent, if needed. Error: timeout, if the statement may have been executed.
     asio::awaitable<Result<postgres::Table>> run_privileged(std::string sql);
+    // The same for ALTER SYSTEM on that parameter.
+    asio::awaitable<Result<postgres::Table>> alter_system(std::string name, std::string sql);
+    asio::awaitable<Result<void>> find_unloaded(const std::vector<Parameter>& changes);
     asio::awaitable<Result<void>> check_files();
     asio::awaitable<Result<void>> record_original(const Parameter& change);
     asio::awaitable<Result<void>> reload();
@@ -66,6 +70,7 @@ class NodeSettings {
     std::vector<postgres::Conninfo> logins_;  // that worked before the change
     std::string role_;                        // quoted
     std::map<std::string, Original> originals_;
+    std::set<std::string> unloaded_;  // parameters of libraries that the server has yet to load
 };
 
 }  // namespace pgcm::commands

@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "config/key_hints.hpp"
 #include "postgres/session.hpp"
 
 namespace pgcm::commands {
@@ -89,9 +90,9 @@ Result<Parameter> parse_parameter(const std::string& argument) {
         return fail(ErrorCode::usage, fmt::format("invalid argument \"{}\": expected SETTING=VALUE", argument),
                     "for example: pgcm settings max_connections=200");
     if (is_node_specific(name))
-        return fail(
-            ErrorCode::usage,
-            fmt::format("cannot set {} on all nodes: it is specific to each node, or maintained by pgcm", name));
+        return fail(ErrorCode::usage,
+                    fmt::format("cannot set {} on all nodes: it is specific to each node, or maintained by pgcm", name),
+                    name == "port" ? "" : config::how_to_set_own_key(name).value_or(""));
 
     Parameter parameter{name, without_quotes(argument.substr(equals + 1))};
     if (const auto statement = set_statement(parameter); !statement) return fail(statement.error());

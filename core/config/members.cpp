@@ -8,6 +8,7 @@
 
 #include "config/cluster_keys.hpp"
 #include "config/etcd.hpp"
+#include "config/key_hints.hpp"
 #include "config/nearest.hpp"
 #include "config/subcommands.hpp"
 #include "config/values.hpp"
@@ -101,10 +102,13 @@ Result<Membership> altered(Membership members, const NodeName& node, const std::
     for (const auto& text : keys) {
         const auto key = text.substr(0, text.find('='));
         const auto value = text.substr(std::min(key.size() + 1, text.size()));
-        if (key == text || key == "name" || std::ranges::find(known, key) == known.end())
+        const bool is_known = std::ranges::count(known, key) > 0;
+        if (key == text || key == "name" || !is_known) {
+            const auto elsewhere = is_known ? std::nullopt : how_to_set(key, value);
             return fail(ErrorCode::usage,
                         "invalid argument " + toml_string(text) + ": expected KEY=VALUE with a key of [[node]]",
-                        "for example priority=200; pgcm.toml(5) lists the keys");
+                        elsewhere.value_or("for example priority=200; pgcm.toml(5) lists the keys"));
+        }
         const auto prefix = "\n" + key + " = ";
         const auto old = section.find(prefix);
         // The present value shows the type of the key; only strings can be absent.

@@ -1,5 +1,7 @@
 #include "os/invocation.hpp"
 
+#include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
 #include <cctype>
 
 namespace pgcm {
@@ -170,6 +172,12 @@ std::string without_secrets(std::string_view text) {
         }
     }
     return out;
+}
+
+bool names_secret(std::string_view name) {
+    if (boost::iequals(name, "password_encryption")) return false;
+    const auto words = {"_command", "pass", "secret", "token", "key", "salt", "credential", "auth_string"};
+    return std::ranges::any_of(words, [&](const char* word) { return boost::icontains(name, word); });
 }
 
 Invocation from(const Command& command, const Placeholders& values) {

@@ -55,5 +55,7 @@ std::string shell_quoted(std::string_view word);
 
 // "password=..." and "//user:...@" in any text, with the secret replaced by "********".
 std::string without_secrets(std::string_view text);
+// Whether the value of a key or a parameter with this name may hold a secret in any form.
+bool names_secret(std::string_view name);
 
 }  // namespace pgcm

@@ -172,5 +172,22 @@ class Settings(DefaultCluster):
             self.assertRegex(output.err, "could not log in to p1: password authentication failed")
 
 
+class NewLibrary(DefaultCluster):
+    size = 2
+
+    def test_parameters_come_with_their_library(self):
+        preload = "shared_preload_libraries=pg_stat_statements"
+        self.assertIn("in the same command", self.settings("pg_stat_statements.track=all").expect(2).err)
+        self.assertIn("config set cluster.durability=strict", self.settings("cluster.durability=strict").expect(2).err)
+        for wrong in ("pg_stat_statements.trak=all", "pg_stat_statements.track=most"):
+            self.assertIn("nothing was changed", self.settings(preload, wrong).expect(1).err)
+
+        self.settings("pg_stat_statements.track=all", preload).expect(0)
+        self.settings("pg_stat_statements.max=2000", "--restart").expect(0)
+        self.cluster.healthy()
+        for node in self.cluster:
+            self.assertEqual([node.value(f"SHOW pg_stat_statements.{name}") for name in ("track", "max")], ["all", "2000"])
+
+
 if __name__ == "__main__":
     main()

@@ -50,6 +50,19 @@ std::optional<std::uint64_t> memory_figure(const std::string& name) {
     return figure;
 }
 
+// A library only warns of a wrong name or value among its parameters, and then uses the default.
+std::string ignored_change(const std::string& log, const SettingChanges& changes) {
+    std::istringstream lines{log};
+    for (std::string line; std::getline(lines, line);) {
+        const auto warning = line.find("WARNING:");
+        for (const auto& [name, value] : changes.set) {
+            const bool is_of_library = name.find('.') != std::string::npos;
+            if (is_of_library && line.find('"' + name + '"', warning) != std::string::npos) return line.substr(warning);
+        }
+    }
+    return {};
+}
+
 class StartTest {
   public:
     StartTest(const ServerSettings& server, std::string directory)
@@ -57,7 +70,7 @@ class StartTest {
 
     Result<std::string> run(const SettingChanges& changes) {
         if (auto made = fill_directory(changes); !made) return fail(made.error());
-        auto error = start_postmaster();
+        auto error = start_postmaster(changes);
         if (error && error->empty()) error = check_memory();
         if (error && error->empty()) error = check_replication();
         if (error && error->empty()) error = check_log_directory();
@@ -108,13 +121,13 @@ class StartTest {
         return outcome;
     }
 
-    Result<std::string> start_postmaster() const {
+    Result<std::string> start_postmaster(const SettingChanges& changes) const {
         // The path of the directory may be too long for a socket.
         const ScratchServer scratch{{directory_, server_.bin_dir, config_file(), ""}, major_, "."};
         const auto outcome = run_postgres(scratch.invocation({"--shared_buffers=1MB"}));
         if (!outcome) return fail(outcome.error());
         const auto& log = outcome->errors;
-        if (log.find("required WAL directory") != std::string::npos) return "";
+        if (log.find("required WAL directory") != std::string::npos) return ignored_change(log, changes);
         // pg_control was copied while the server wrote it.
         if (log.find("control file") != std::string::npos) return fail(outcome->last_words());
 
