@@ -183,8 +183,8 @@ std::string shown(const View& view, const Alerts& alerts, Verdict verdict, const
         return output::status_table(view, alerts, verdict, policy, options.style()) +
                (flags.saved ? "" : "\n" + output::guarantee_text(guarantee, options.style()));
 
-    const auto status =
-        output::status_json(view, alerts, verdict, output::write_view(view, Layout::line), Layout::indented);
+    const auto status = output::status_json(view, alerts, verdict, output::write_view(view, Layout::line),
+                                            Layout::indented, flags.saved ? nullptr : &policy);
     return flags.saved ? status : output::with_guarantee(status, guarantee, Layout::indented);
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "output/human.hpp"
 #include "output/words.hpp"
 
 namespace pgcm::http {
@@ -63,7 +64,7 @@ Gaps gaps_of(const Published& snapshot, BootTime now) {
     const auto& seen = snapshot.seen();
     const bool fresh = snapshot.is_fresh(now);
     const std::string age = fmt::format("{:.1f} s", std::chrono::duration<double>(snapshot.age(now)).count());
-    const std::string verdict = output::words(seen.verdict);
+    const std::string verdict = output::verdict_words(seen.view, seen.verdict);
     Gaps gaps;
     gaps["title"] =
         escape_html(fmt::format("{}: {}", seen.view.cluster, fresh ? verdict : "last seen " + age + " ago"));
@@ -78,7 +79,7 @@ Gaps gaps_of(const Published& snapshot, BootTime now) {
     if (snapshot.guarantee()) gaps["guarantee"] = escape_html(snapshot.guarantee()->text);
     gaps["freshness"] = fresh ? "fresh" : "old";
     if (seen.alerts.empty()) gaps["no-alerts"] = " hidden";
-    for (const auto& alert : seen.alerts)
+    for (const auto& alert : output::known_alerts(seen.alerts, seen.view, seen.verdict))
         gaps["alerts"] += fmt::format("<li class=\"{}\"><strong>{}</strong> {}</li>\n", tone_of(alert.severity),
                                       name_of(alert.severity), escape_html(output::words(alert)));
     for (const auto& node : snapshot.rows()) gaps["rows"] += row(node);

@@ -1,5 +1,6 @@
 #include "http/published.hpp"
 
+#include "output/human.hpp"
 #include "output/json.hpp"
 
 namespace pgcm::http {
@@ -44,7 +45,8 @@ const std::string& Published::view_json() const {
 }
 const std::string& Published::status_json() const {
     return once(status_json_, [&] {
-        const auto status = output::status_json(seen_.view, seen_.alerts, seen_.verdict, view_json(), Layout::line);
+        const auto status =
+            output::status_json(seen_.view, seen_.alerts, seen_.verdict, view_json(), Layout::line, seen_.policy.get());
         return guarantee() ? output::with_guarantee(status, *guarantee(), Layout::line) : status;
     });
 }
@@ -56,7 +58,9 @@ const std::string& Published::decision_json() const {
     return once(decision_json_, [&] { return output::decision_json(seen_.decision, seen_.view.at, Layout::line); });
 }
 const std::string& Published::alerts_json() const {
-    return once(alerts_json_, [&] { return output::alerts_json(seen_.alerts, Layout::line); });
+    return once(alerts_json_, [&] {
+        return output::alerts_json(output::known_alerts(seen_.alerts, seen_.view, seen_.verdict), Layout::line);
+    });
 }
 const std::vector<output::StatusRow>& Published::rows() const {
     return once(rows_, [&] { return output::status_rows(seen_.view); });

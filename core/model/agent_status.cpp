@@ -11,7 +11,7 @@
 namespace pgcm {
 namespace {
 
-constexpr std::string_view resumed_key = "resumed";
+constexpr std::string_view resumed_key = "resumed", rotation_key = "rotation";
 
 std::string resumed_value(WallTime since) {
     return std::to_string(std::chrono::floor<milliseconds>(since).time_since_epoch().count());
@@ -84,6 +84,21 @@ std::string_view agent_version(const NodeName& node, const View& view) {
     if (messages.empty()) return {};
     const auto version = status_value(messages.front(), "version");
     return version.empty() ? "0.1.0" : version;  // which did not tell it
+}
+
+std::string with_unfinished_rotation(std::string message, std::string_view cause) {
+    constexpr std::size_t longest_cause = 80;
+    return with_status_value(std::move(message), rotation_key, encode_status_text(cause, longest_cause));
+}
+
+std::optional<std::string> unfinished_rotation(const View& view) {
+    for (const auto& node : view.nodes) {
+        if (!accepts_as(Role::primary, node)) continue;
+        for (const auto message : status_messages(node.node, view))
+            if (const auto cause = status_value(message, rotation_key); !cause.empty())
+                return decode_status_text(cause);
+    }
+    return std::nullopt;
 }
 
 std::string with_resumed(std::string message, WallTime since) {

@@ -27,6 +27,10 @@ std::string with_agent_version(std::string message);
 // Empty: no server shows that agent.
 std::string_view agent_version(const NodeName& node, const View& view);
 
+// Why `pgcm rotate` is not complete. The primary's agent reports it; an empty cause adds nothing.
+std::string with_unfinished_rotation(std::string message, std::string_view cause);
+std::optional<std::string> unfinished_rotation(const View& view);
+
 // PROTOCOL.md, "Pause": the pause that begins at `since` is over for the agent with this status message.
 std::string with_resumed(std::string message, WallTime since);
 bool reports_resumed(const NodeName& node, const Pause& pause, const View& view);

@@ -49,6 +49,9 @@ std::string state_text(const State& state, BootTime at, const Style& style);
 
 // Whether nobody is known to be primary because a server does not let us in: no state of the cluster, but UNKNOWN.
 bool is_shut_out(const View& view, Verdict verdict);
+// The verdict in words, and the alerts, without what such a view cannot show: roles and votes.
+std::string verdict_words(const View& view, Verdict verdict);
+Alerts known_alerts(Alerts alerts, const View& view, Verdict verdict);
 // One line for monitoring plugins (Nagios, Icinga) with performance data: the count of primaries and of streaming
 // standbys, and each standby's lag in bytes.
 std::string plugin_line(const View& view, const Alerts& alerts, Verdict verdict);

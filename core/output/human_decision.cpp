@@ -117,7 +117,23 @@ std::string replay_table(const std::vector<Replayed>& turns, const Style& style)
 }
 
 bool is_shut_out(const View& view, Verdict verdict) {
-    return verdict == Verdict::no_primary && std::ranges::any_of(view.nodes, rejects_login);
+    if (verdict != Verdict::no_primary || std::ranges::none_of(view.nodes, rejects_login)) return false;
+    // Standbys that answer, and receive no WAL, show a real outage.
+    return std::ranges::count(view.nodes, Reach::accepting, &Observation::reach) == 0 ||
+           std::ranges::any_of(view.nodes, [](const Observation& node) { return node.wal_receiver.has_value(); });
+}
+
+std::string verdict_words(const View& view, Verdict verdict) {
+    return is_shut_out(view, verdict) ? "login failed, primary unknown" : words(verdict);
+}
+
+Alerts known_alerts(Alerts alerts, const View& view, Verdict verdict) {
+    if (is_shut_out(view, verdict))
+        std::erase_if(alerts, [](const Alert& alert) {
+            return alert.code == AlertCode::no_primary || alert.code == AlertCode::no_standby ||
+                   alert.code == AlertCode::lease_no_majority;
+        });
+    return alerts;
 }
 
 std::string plugin_line(const View& view, const Alerts& alerts, Verdict verdict) {

@@ -26,7 +26,7 @@ Cell role_cell(Role role) {
 std::string head_line(const View& view, Verdict verdict, const Style& style) {
     const auto names = names_of(primaries_of(view));
     std::string out = painted(printable(view.cluster), Paint::bold, style);
-    const auto state = is_shut_out(view, verdict) ? "login failed, primary unknown" : words(verdict);
+    const auto state = verdict_words(view, verdict);
     out += "  " + painted(state, paint_of(verdict), style);
     if (!names.empty()) out += (verdict == Verdict::many_primaries ? "  primaries " : "  primary ") + names;
     return out + "  " + painted(time(view.taken_at), Paint::dim, style) + "\n";
@@ -125,13 +125,26 @@ std::string versions_line(const View& view, const Style& style) {
     return "\n" + labelled("agents", Paint::warn, text, style);
 }
 
-std::string alert_lines(Alerts alerts, bool login_failed, const Style& style) {
-    // Nothing is known of roles and votes then.
-    if (login_failed)
-        std::erase_if(alerts, [](const Alert& alert) {
-            return alert.code == AlertCode::no_primary || alert.code == AlertCode::no_standby ||
-                   alert.code == AlertCode::lease_no_majority;
-        });
+// What an operator has set or begun, and may have forgotten.
+std::string reminder_lines(const View& view, const Policy& policy, const Style& style) {
+    std::vector<const Observation*> excluded, pending;
+    for (const auto* node : view.servers()) {
+        const auto* own = policy.find(node->node);
+        if (own != nullptr && own->nofailover && own->maintenance.empty()) excluded.push_back(node);
+        if (node->restart_pending) pending.push_back(node);
+    }
+
+    std::string out;
+    if (!excluded.empty()) out += labelled("tag", Paint::warn, "nofailover on " + names_of(excluded), style);
+    if (!pending.empty())
+        out += labelled("restart", Paint::warn,
+                        "pending on " + names_of(pending) + ": pgcm restart --rolling --pending", style);
+    if (const auto cause = unfinished_rotation(view))
+        out += labelled("rotation", Paint::warn, "unfinished: " + printable(*cause), style);
+    return out.empty() ? out : "\n" + out;
+}
+
+std::string alert_lines(const Alerts& alerts, const Style& style) {
     std::string out;
     for (const auto& alert : alerts)
         out += labelled(name_of(alert.severity), output::paint_of(alert.severity), words(alert), style);
@@ -145,8 +158,8 @@ std::string status_table(const View& view, const Alerts& alerts, Verdict verdict
     const auto operation =
         view.operation ? "\n" + labelled("operation", Paint::warn, words(*view.operation, view.taken_at), style) : "";
     return head_line(view, verdict, style) + "\n" + nodes_table(view, style) + votes_table(view, policy, style) +
-           operation + backup_line(view, style) + versions_line(view, style) + inventory_tables(view, style) +
-           alert_lines(alerts, is_shut_out(view, verdict), style);
+           operation + backup_line(view, style) + versions_line(view, style) + reminder_lines(view, policy, style) +
+           inventory_tables(view, style) + alert_lines(known_alerts(alerts, view, verdict), style);
 }
 
 std::string settings_table(const std::vector<NodeName>& nodes, const std::vector<SettingRow>& rows,

@@ -4,6 +4,7 @@
 #include "model/assert.hpp"
 #include "model/json_reader.hpp"
 #include "output/backup_window.hpp"
+#include "output/human.hpp"
 #include "output/json_fields.hpp"
 #include "output/read_journal.hpp"
 #include "output/summary.hpp"
@@ -107,7 +108,7 @@ std::string_view kind_of(const Entry& entry) {
 }  // namespace
 
 std::string status_json(const View& view, const Alerts& alerts, Verdict verdict, std::string_view view_document,
-                        Layout layout) {
+                        Layout layout, const Policy* policy) {
     Json facts = read_ordered_json(view_document, IfMalformed::discard);
     PGCM_ASSERT(facts.is_object() && facts.contains("nodes") && facts["nodes"].size() == view.nodes.size());
     const auto servers = view.servers();
@@ -121,14 +122,19 @@ std::string status_json(const View& view, const Alerts& alerts, Verdict verdict,
         node["copies_by"] = text_or_null(seen.copies_by);
         node["sync_state"] = JsonFields::bare(seen.sync);
         node["agent_version"] = text_or_null(agent_version(servers[i]->node, view));
+        if (policy == nullptr) continue;
+        const auto* own = policy->find(servers[i]->node);
+        node["nofailover"] = copies || (own != nullptr && own->nofailover);
     }
     const auto serving = primaries_of(view);
     Json out{{"schema", "pgcm.status/1"},
              {"cluster", view.cluster},
              {"verdict", name_of(verdict)},
              {"primary", serving.size() == 1 ? Json(serving.front()->node.str()) : Json(nullptr)},
-             {"alerts", JsonFields::told(alerts)},
+             {"login_failed", is_shut_out(view, verdict)},
+             {"alerts", JsonFields::told(known_alerts(alerts, view, verdict))},
              {"majority", majority_json(view)}};
+    if (const auto cause = unfinished_rotation(view)) out["unfinished_rotation"] = *cause;
     if (const auto window = backup_window_of(view)) out["backup"] = window_json(*window, view.taken_at);
     for (auto& [key, value] : facts.items())
         if (!out.contains(key)) out[key] = std::move(value);

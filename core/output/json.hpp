@@ -3,6 +3,7 @@
 // out with U+FFFD. The fields are those of output/document.hpp, with a sentence beside each code.
 #include "model/alert.hpp"
 #include "model/history.hpp"
+#include "model/policy.hpp"
 #include "model/settings.hpp"
 #include "output/document.hpp"
 
@@ -10,9 +11,9 @@ namespace pgcm::output {
 
 // pgcm.status/1: cluster, verdict, primary (null unless there is one), alerts with their text, and all of
 // `view_document`, which is the same view as write_view() gives it; each node has besides lag_bytes, follows, streaming
-// and sync_state (output/summary).
+// and sync_state (output/summary), and with a policy nofailover.
 std::string status_json(const View& view, const Alerts& alerts, Verdict verdict, std::string_view view_document,
-                        Layout layout);
+                        Layout layout, const Policy* policy = nullptr);
 // pgcm.alerts/1: [{code, severity, node, facts, text}].
 std::string alerts_json(const Alerts& alerts, Layout layout);
 // pgcm.election/1: primary, winner, candidates, reasons; each reason {rule, node, facts, text}.

@@ -7,6 +7,7 @@
 
 #include "model/backup_window.hpp"
 #include "output/fleet.hpp"
+#include "output/human.hpp"
 #include "output/summary.hpp"
 
 namespace pgcm::output {
@@ -167,11 +168,16 @@ void put_node(Writer& out, const View& view, const Figures& figures) {
     put_positions(out, *node);
 }
 
-void put_cluster(Writer& out, const View& view, const Alerts& alerts, Verdict verdict) {
+void put_cluster(Writer& out, const View& view, const Alerts& all_alerts, Verdict verdict) {
+    const bool is_known = !is_shut_out(view, verdict);
+    const auto alerts = known_alerts(all_alerts, view, verdict);
+    out.gauge("pgcm_login_failed", "1 while the primary is unknown, because servers reject the login.", int{!is_known});
     out.begin("pgcm_verdict", "gauge", "1 for the cluster's state, 0 for the others.");
-    for (const auto& [value, name] : enum_names<Verdict>) out.sample(int{value == verdict}, {{"verdict", name}});
-    out.gauge("pgcm_primaries_in_view", "Accepting primaries of the cluster; 1 in a healthy one.",
-              primaries_of(view).size());
+    for (const auto& [value, name] : enum_names<Verdict>)
+        out.sample(int{is_known && value == verdict}, {{"verdict", name}});
+    if (is_known)
+        out.gauge("pgcm_primaries_in_view", "Accepting primaries of the cluster; 1 in a healthy one.",
+                  primaries_of(view).size());
     out.begin("pgcm_alerts", "gauge", "Standing alerts.");
     for (const auto& [value, name] : enum_names<Severity>)
         out.sample(std::ranges::count(alerts, value, &Alert::severity), {{"severity", name}});

@@ -66,3 +66,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, scope: orders, name: p1}
             exp_annotations: {summary: "p1 renews its lease late: 1 s are left"}
+  - interval: 10s
+    name: a monitoring host is locked out, and later all servers stop
+    input_series:
+      - {series: 'pgcm_login_failed{scope="orders",instance="m1"}', values: '0x2 1x11 0x10'}
+      - {series: 'pgcm_primaries_in_view{scope="orders",instance="m1"}', values: '1x2 stale _x11 0x10'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: PgcmNoPrimary, exp_alerts: []}
+      - eval_time: 2m
+        alertname: PgcmLoginFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, scope: orders, instance: m1}
+            exp_annotations: {summary: "m1 may not log in to orders: its primary is unknown there"}
+      - eval_time: 200s
+        alertname: PgcmNoPrimary
+        exp_alerts:
+          - exp_labels: {severity: critical, scope: orders}
+            exp_annotations: {summary: "orders has no primary: nothing can be written"}

@@ -14,6 +14,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.scope }} has no primary: nothing can be written"
+      # Such a host publishes no pgcm_primaries_in_view, so it cannot report an outage.
+      - alert: PgcmLoginFailed
+        expr: max by (scope, instance) (pgcm_login_failed) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} may not log in to {{ $labels.scope }}: its primary is unknown there"
       - alert: PgcmManyPrimaries
         expr: max by (scope) (pgcm_primaries_in_view) > 1 or sum by (scope) (patroni_primary) > 1
         labels: {severity: critical}

@@ -15,7 +15,8 @@ let status = null, heard = Date.now(), age = 0, known = 0;
 function head() {
   const silent = Date.now() - heard, old = age + silent > late_after || status === null && silent > late_after;
   const when = since(age + silent);
-  const text = old ? `last seen ${when} ago` : words[status.verdict] ?? status.verdict;
+  const state = status.login_failed ? "login failed, primary unknown" : words[status.verdict] ?? status.verdict;
+  const text = old ? `last seen ${when} ago` : state;
   const tone = old ? "bad" : tones[status.verdict] ?? "bad";
   show(at("verdict"), text);
   at("verdict").className = `verdict ${tone}`;
