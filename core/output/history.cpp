@@ -14,9 +14,13 @@ constexpr std::size_t label_width = 12;
 std::string outage(const Incident& incident) {
     const auto name = [](const std::optional<NodeName>& node) { return node ? printable(node->str()) : "nobody"; };
     const auto began = incident.last_heard.value_or(incident.detected);
-    return fmt::format("{} without a primary: {}, then {}",
+    return fmt::format("{}{} without a primary: {}, then {}", incident.is_switchover ? "switchover, " : "",
                        duration(std::max(to_ms(incident.over.value_or(began) - began), 0ms)), name(incident.before),
                        name(incident.after));
+}
+
+std::string_view label_of(const Incident& incident) {
+    return incident.is_switchover ? "planned" : "outage";
 }
 
 // What is asked for first, before all the lines.
@@ -24,7 +28,7 @@ std::string summary(const History& history, const Style& style) {
     constexpr std::size_t most = 10;
     const auto line = [&](const Incident& incident, Paint paint, const std::string& what) {
         const auto began = incident.last_heard.value_or(incident.detected);
-        return labelled("outage", paint, time(began) + "  " + what, style);
+        return labelled(label_of(incident), paint, time(began) + "  " + what, style);
     };
     const auto left_out = history.incidents.size() - std::min(history.incidents.size(), most);
     std::string out;
@@ -87,7 +91,7 @@ class Report {
 
     void incident(const Incident& over) {
         margin_ = std::string(margin_width, ' ');
-        line("outage", outage(over), Paint::bold);
+        line(label_of(over), outage(over), Paint::bold);
         for (const auto& phase : phases(over))
             line("", fmt::format("{:<12} {:>7}, until {}", phase.name, duration(phase.took), clock_time(phase.until)),
                  Paint::plain);

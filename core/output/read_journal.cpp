@@ -26,6 +26,19 @@ std::string gist(const Decision& decision) {
     return text;
 }
 
+// Every switchover has a moment without a primary.
+void lower_expected_alerts(std::vector<Entry>& entries, WallTime since) {
+    for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
+        auto* decided = std::get_if<DecisionEntry>(&*entry);
+        if (decided == nullptr) continue;
+        if (decided->at < since) return;
+        for (auto& alert : decided->raised)
+            if (alert.code == AlertCode::no_primary || alert.code == AlertCode::lease_without_primary ||
+                alert.code == AlertCode::election_blocked)
+                alert.severity = Severity::notice;
+    }
+}
+
 }  // namespace
 
 void HistoryReader::add(WallTime at, Entry entry) {
@@ -104,6 +117,7 @@ void HistoryReader::follow_incident(const JournalRecord& record, WallTime at) {
     incident_->after = primary_;
     incident_->over = at;
     incident_->is_switchover = requests_.take(*incident_->before, *primary_);
+    if (incident_->is_switchover) lower_expected_alerts(history_.entries, incident_->detected);
     // What follows a promotion, slots and a checkpoint, may take longer than until it accepts.
     if (incident_->decided && !incident_->done && primary_ == record.view.local) incident_->done = at;
     if (!since_ || at >= *since_) history_.incidents.push_back(*incident_);
