@@ -30,13 +30,14 @@ install(CODE "
         get_filename_component(name \${unit} NAME)
         file(READ \${unit} text)
         string(REPLACE \"/usr/bin/pgcm\" \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/pgcm\" text \"\${text}\")
+        string(REPLACE \"/usr/libexec/\" \"\${CMAKE_INSTALL_PREFIX}/libexec/\" text \"\${text}\")
         file(WRITE \"${CMAKE_BINARY_DIR}/units/\${name}\" \"\${text}\")
         file(INSTALL \"${CMAKE_BINARY_DIR}/units/\${name}\" DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system\")
     endforeach()")
 
 install(FILES packaging/sysusers.d/pgcm.conf DESTINATION lib/sysusers.d)
 install(FILES packaging/tmpfiles.d/pgcm.conf DESTINATION lib/tmpfiles.d)
-install(PROGRAMS packaging/check-unit DESTINATION libexec/pgcm)
+install(PROGRAMS packaging/allow-virtual-ip packaging/check-unit DESTINATION libexec/pgcm)
 
 install(FILES README.md CHANGELOG.md LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
 file(GLOB examples ${PROJECT_SOURCE_DIR}/examples/*.toml ${PROJECT_SOURCE_DIR}/examples/*.sql)

@@ -17,6 +17,24 @@ bool tells_people(const Options& options) {
     return !options.quiet && (options.table || at_terminal(Stream::errors));
 }
 
+commands::Progress step_printer(const Options& options) {
+    if (options.quiet) return {};
+    return [terminal = at_terminal(Stream::errors), people = tells_people(options),
+            style = options.style()](const Step& step) {
+        const bool goes_on = step.state == StepState::running;
+        if (!people) {
+            std::cerr << output::step_json(step) << "\n";
+            return;
+        }
+        if (step.state == StepState::planned) return;  // the list at the end has them all
+        if (!terminal) {                               // nothing can be overwritten there
+            if (!goes_on) std::cerr << output::step_text(step, style) << "\n";
+            return;
+        }
+        std::cerr << "\r\033[K" << output::step_text(step, style) << (goes_on ? "" : "\n") << std::flush;
+    };
+}
+
 // A command that acts on the local node.
 struct Change {
     commands::Request request;
@@ -62,6 +80,7 @@ Result<int> settings(commands::SettingsRequest request, const ChangeOptions& fla
     request.dry_run = flags.dry_run;
     request.progress = progress(options);
     request.agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
+    request.note_values = options.note_values;
     request.lock_again = [&] { return flags.held_lock->acquire(); };
     const auto done = commands::settings(*config, request);
     if (!done) return fail(done.error());
@@ -74,20 +93,10 @@ Result<int> settings(commands::SettingsRequest request, const ChangeOptions& fla
 }  // namespace
 
 commands::Progress progress(const Options& options) {
-    if (options.quiet) return {};
-    return [terminal = at_terminal(Stream::errors), people = tells_people(options),
-            style = options.style()](const Step& step) {
-        const bool goes_on = step.state == StepState::running;
-        if (!people) {
-            std::cerr << output::step_json(step) << "\n";
-            return;
-        }
-        if (step.state == StepState::planned) return;  // the list at the end has them all
-        if (!terminal) {                               // nothing can be overwritten there
-            if (!goes_on) std::cerr << output::step_text(step, style) << "\n";
-            return;
-        }
-        std::cerr << "\r\033[K" << output::step_text(step, style) << (goes_on ? "" : "\n") << std::flush;
+    if (!options.before_step) return step_printer(options);
+    return [before_step = options.before_step, print_step = step_printer(options)](const Step& step) {
+        if (step.state == StepState::running) before_step();
+        if (print_step) print_step(step);
     };
 }
 
@@ -114,9 +123,9 @@ Result<int> tell_steps(const OperationReport& report, const Options& options) {
     return tell(commands::CommandResult{{}, {}, report.operation, report}, options);
 }
 
-Result<int> change_members(const config::Config& config, const std::string& title, commands::MembersRequest request,
-                           const ChangeOptions& flags, const Options& options) {
-    if (auto locked = flags.lock_cluster(config, title); !locked) return fail(locked.error());
+Result<commands::CommandResult> run_members_change(const config::Config& config, commands::MembersRequest request,
+                                                   const ChangeOptions& flags, const Options& options) {
+    request.note_values = options.note_values;
     request.progress = progress(options);
     request.agree = [&](const std::string& plan) -> Result<void> {
         if (flags.asks) return flags.confirm(options, plan);
@@ -126,7 +135,13 @@ Result<int> change_members(const config::Config& config, const std::string& titl
             std::cerr << plan.substr(end + 1) << "\n";
         return {};
     };
-    return tell(commands::change_members(config, request), options);
+    return commands::change_members(config, request);
+}
+
+Result<int> change_members(const config::Config& config, const std::string& title, commands::MembersRequest request,
+                           const ChangeOptions& flags, const Options& options) {
+    if (auto locked = flags.lock_cluster(config, title); !locked) return fail(locked.error());
+    return tell(run_members_change(config, std::move(request), flags, options), options);
 }
 
 Result<int> rebuild(const std::string& node, bool restarts, const ChangeOptions& flags, const Options& options) {

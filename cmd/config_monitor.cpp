@@ -1,6 +1,7 @@
 // config monitor: the configuration of a monitoring host, and its entry in pg_hba.conf.
 #include "commands/hba.hpp"
 #include "commands/monitoring_host.hpp"
+#include "commands/routes/host_key.hpp"
 #include "options.hpp"
 #include "os/files.hpp"
 #include "server/steps.hpp"
@@ -11,17 +12,36 @@ namespace {
 struct MonitorArguments {
     std::string file;
     std::optional<std::string> address;
+    bool follows = false;
     ChangeOptions flags;
 };
 
 Result<OperationReport> admit_monitor(const config::Config& config, const MonitorArguments& arguments,
                                       const Options& options) {
-    const auto entry = commands::monitoring_hba_entry(config, *arguments.address);
+    const auto role = arguments.follows ? commands::host_role_for(*arguments.address) : "";
+    const auto entry = commands::monitoring_hba_entry(config, *arguments.address, role);
     if (!entry) return fail(entry.error());
 
     commands::HbaRequest request{{false, *entry, std::nullopt}, arguments.flags.dry_run, progress(options)};
-    request.agree = [&](const std::string& plan) { return arguments.flags.confirm(options, plan); };
-    return commands::change_hba(config, request);
+    request.note_values = options.note_values;
+    if (arguments.follows) request.edit.position = 1;  // before an entry that rejects all others
+    if (!arguments.follows || request.dry_run) {
+        request.agree = [&](const std::string& plan) { return arguments.flags.confirm(options, plan); };
+        return commands::change_hba(config, request);
+    }
+
+    // The role comes before its entry, or a host that was locked out would get its former key back.
+    const auto plan =
+        "All nodes will admit \"" + *entry + "\", and that host will learn each new password of pgcm's role.";
+    const auto key = arguments.flags.lock_cluster(config, "config monitor")
+                         .and_then([&] { return arguments.flags.confirm(options, plan); })
+                         .and_then([&] { return commands::register_host(config, role); });
+    if (!key) return fail(key.error());
+    auto report = commands::change_hba(config, request);
+    if (!report) return report;
+    return write_file(commands::host_key_path(arguments.file), commands::host_key_text(*key)).map([&] {
+        return *report;
+    });
 }
 
 // Root stays root, to write the file wherever it is wanted.
@@ -35,6 +55,8 @@ Result<int> configure_monitor(const MonitorArguments& arguments, const Options& 
         return fail(ErrorCode::usage,
                     file == "-" ? "the file has a password, so it is not printed" : file + " exists already",
                     "name a new file");
+    if (arguments.follows && facts_of(commands::host_key_path(file), Links::themselves))
+        return fail(ErrorCode::usage, commands::host_key_path(file) + " exists already", "name a new file");
     const auto directory = file.find('/') == std::string::npos ? "." : parent_of(file);
     if (const auto error = refusal(directory, to_write))
         return fail(ErrorCode::usage, "cannot write " + file + ": " + error.message(),
@@ -49,7 +71,8 @@ Result<int> configure_monitor(const MonitorArguments& arguments, const Options& 
     if (!report->dry_run)
         if (const auto written = write_file(file, *text); !written) return fail(written.error());
     report->steps.push_back(
-        server::step_of("write", "write " + file, report->dry_run ? StepState::planned : StepState::done, ""));
+        server::step_of("write", "write " + file + (arguments.follows ? " and " + commands::host_key_path(file) : ""),
+                        report->dry_run ? StepState::planned : StepState::done, ""));
     if (const auto tell_step = progress(options)) tell_step(report->steps.back());
     return tell_steps(*report, options);
 }
@@ -64,8 +87,11 @@ Command add_config_monitor(CLI::App& config, Options& options) {
     command->add_option("FILE", arguments->file, "A new file, which will have the password of pgcm's role")
         ->required()
         ->type_name("");
-    command->add_option("--address", arguments->address, "Admit this IP address or network on all nodes")
-        ->type_name("ADDRESS");
+    auto* address =
+        command->add_option("--address", arguments->address, "Admit this IP address or network on all nodes")
+            ->type_name("ADDRESS");
+    command->add_flag("--routes", arguments->follows, "Also write FILE.key, with which that host follows pgcm rotate")
+        ->needs(address);
     arguments->flags.add_to(*command, true);
     return {command, [=, &options] { return configure_monitor(*arguments, options); }};
 }

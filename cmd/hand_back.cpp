@@ -3,6 +3,7 @@
 
 #include "agent/data_directory_lock.hpp"
 #include "agent/slot_keeper.hpp"
+#include "operation/blocking_cluster.hpp"
 #include "options.hpp"
 #include "os/files.hpp"
 
@@ -18,14 +19,18 @@ std::vector<std::string> slot_copies_of(const config::Config& config) {
     return slots;
 }
 
-Result<int> hand_back(const ChangeOptions& flags, const Options& options) {
+Result<int> hand_back(bool force, const ChangeOptions& flags, const Options& options) {
     const auto config = options.configuration(true);
     if (!config) return fail(config.error());
 
+    use_server_passwords(*config);
+    const auto checkers = health_checkers_of(*config->local, operation::BlockingCluster{*config}.probe());
+
     const auto agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
     const auto slot_copies = [&] { return slot_copies_of(*config); };
-    const bootstrap::HandBackRequest request{slot_copies, agent::agent_lock_file(config->server.data_dir),
-                                             flags.dry_run, progress(options), agree};
+    const bootstrap::HandBackRequest request{
+        slot_copies, agent::agent_lock_file(config->server.data_dir), flags.dry_run, progress(options), agree, checkers,
+        force};
     const auto report = bootstrap::hand_back(*config, request);
     if (!report) return fail(report.error());
     return tell_steps(*report, options);
@@ -36,8 +41,9 @@ Result<int> hand_back(const ChangeOptions& flags, const Options& options) {
 Command add_hand_back(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("hand-back", "End pgcm's management of this host's server, which keeps running");
     auto flags = std::make_shared<ChangeOptions>();
+    auto* force = command->add_flag("--force")->description("Although the routes of the clients to the primary end");
     flags->add_to(*command, true);
-    return {command, [=, &options] { return hand_back(*flags, options); }};
+    return {command, [=, &options] { return hand_back(force->count() > 0, *flags, options); }};
 }
 
 }  // namespace pgcm::cmd

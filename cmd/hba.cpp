@@ -77,6 +77,7 @@ Result<int> edit_hba(bool removes, const HbaArguments& arguments, const Options&
 
     commands::HbaRequest request{{removes, "", arguments.position}, arguments.flags.dry_run, progress(options)};
     for (const auto& word : arguments.words) request.edit.entry += word + " ";
+    request.note_values = options.note_values;
     request.agree = [&](const std::string& plan) { return arguments.flags.confirm(options, plan); };
     if (auto locked = arguments.flags.lock_cluster(*config, "hba"); !locked) return fail(locked.error());
     const auto report = commands::change_hba(*config, request);

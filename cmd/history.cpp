@@ -1,6 +1,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "commands/change_log.hpp"
 #include "commands/timeline.hpp"
 #include "config/subcommands.hpp"
 #include "exit.hpp"
@@ -9,12 +10,16 @@
 #include "model/json_reader.hpp"
 #include "moment.hpp"
 #include "node/disk_writer.hpp"
+#include "node/report.hpp"
 #include "os/files.hpp"
+#include "os/terminal.hpp"
+#include "output/changes.hpp"
 #include "output/human.hpp"
 #include "output/json.hpp"
 #include "output/read_journal.hpp"
 #include "output/story.hpp"
 #include "replay.hpp"
+#include "report.hpp"
 #include "saved.hpp"
 #include "server/data_directory/operation_log.hpp"
 
@@ -26,7 +31,7 @@ using Json = nlohmann::ordered_json;
 struct HistoryFlags {
     std::optional<std::string> since, journal, bundle;
     std::optional<std::size_t> explain, story;
-    bool only_timeline = false, only_local = false;
+    bool only_timeline = false, only_local = false, reports = false;
 
     int forms() const { return explain.has_value() + story.has_value() + bundle.has_value(); }
     // Of the decision that is wanted; 0: none.
@@ -105,14 +110,6 @@ Result<int> tell_one(const HistoryFlags& flags, const Options& options) {
                              : explanation(*reader->wanted(), line, number, options));
 }
 
-// What the hooks are called with may hold addresses and tokens of other services.
-Json configuration_for_strangers(const config::Config& config) {
-    auto json = read_ordered_json(config::show_json(config));
-    for (auto& [name, value] : json["hooks"].items())
-        if (value.is_array() || value.is_string()) value = value.empty() ? Json(nullptr) : Json("(configured)");
-    return json;
-}
-
 std::optional<WallTime> time_of(std::string_view line) {
     const auto schema = output::schema_of(line);
     if (schema == output::record_schema) {
@@ -136,7 +133,7 @@ Result<int> write_bundle(const HistoryFlags& flags, std::optional<WallTime> sinc
               {"pgcm", PGCM_VERSION},
               {"libraries", library_versions()}};
     const auto config = options.configuration();
-    head["configuration"] = config ? configuration_for_strangers(*config) : Json(nullptr);
+    head["configuration"] = config ? node::configuration_for_strangers(*config) : Json(nullptr);
     std::string text = head.dump(-1, ' ', true, Json::error_handler_t::replace) + "\n";
     std::size_t lines = 0, damaged = 0;
     const auto read = each_line(*files, [&](std::string_view line, bool) {
@@ -161,36 +158,55 @@ Result<int> write_bundle(const HistoryFlags& flags, std::optional<WallTime> sinc
     return done;
 }
 
+struct ClusterHistory {
+    output::ClusterTimeline timeline;
+    ChangeRecords changes;
+};
+
 // The journal is read first: connecting gives up the rights of root.
-Result<output::ClusterTimeline> timeline(const History& local, const HistoryFlags& flags, std::optional<WallTime> since,
-                                         const Options& options) {
-    output::ClusterTimeline merged;
-    if (!flags.journal && !flags.only_local) {
-        const auto config = configuration_to_change(options, false);
-        if (!config) return fail(config.error());
-        merged = commands::timeline_of_others(*config, since);
+Result<ClusterHistory> history_of_cluster(const History& local, const HistoryFlags& flags,
+                                          std::optional<WallTime> since, const Options& options) {
+    ClusterHistory all;
+    all.timeline.merge(output::timeline_of(local));
+    if (flags.journal) return all;
+
+    const auto config = flags.only_local ? options.configuration() : configuration_to_change(options, false);
+    if (!config) return fail(config.error());
+    all.changes = commands::local_changes(config->state_dir, since);
+    if (!flags.only_local) {
+        operation::BlockingCluster cluster{*config};
+        cluster.probe();
+        all.changes = commands::with_published_changes(std::move(all.changes), cluster, since);
+        if (flags.only_timeline || options.for_people()) {
+            const auto others = commands::timeline_of_others(cluster, since);
+            all.timeline.merge(others.events);
+            all.timeline.missing = others.missing;
+        }
     }
-    merged.merge(output::timeline_of(local));
-    return merged;
+    all.timeline.merge(output::timeline_of(all.changes));
+    return all;
 }
 
 Result<int> show(const History& local, const HistoryFlags& flags, std::optional<WallTime> since,
                  const Options& options) {
     using output::Layout;
-    const auto details = [&] {
-        return options.for_people() ? output::history_text(local, options.style())
-                                    : output::history_json(local, Layout::indented);
-    };
-    const bool adds_timeline = options.for_people() && !flags.journal && !flags.only_local;
-    if (!flags.only_timeline && !adds_timeline) return print(details());
+    const auto all = history_of_cluster(local, flags, since, options);
+    if (!all) return fail(all.error());
 
-    const auto merged = timeline(local, flags, since, options);
-    if (!merged) return fail(merged.error());
-    if (!options.for_people()) return print(output::timeline_json(*merged, Layout::indented));
+    if (!options.for_people()) {
+        const auto document = flags.only_timeline ? output::timeline_json(all->timeline, Layout::indented)
+                                                  : output::history_json(local, Layout::indented);
+        return print(flags.journal ? document : output::with_changes(document, all->changes));
+    }
 
-    // Last, where it stays on the screen.
-    const auto text = output::timeline_text(*merged, options.style());
-    return print(flags.only_timeline ? text : details() + "\nAll nodes:\n" + text);
+    const auto timeline = output::timeline_text(all->timeline, options.style());
+    const auto details = output::history_text(local, options.style());
+    if (flags.only_timeline) return print(timeline);
+    if (flags.journal || flags.only_local) return print(details);
+    // The details would push it off the screen.
+    if (at_terminal(Stream::output))
+        return print(timeline + "\n`pgcm history --local` shows each decision of this node.");
+    return print("All nodes:\n" + timeline + "\n" + details);
 }
 
 Result<int> run(const HistoryFlags& flags, const Options& options) {
@@ -206,6 +222,9 @@ Result<int> run(const HistoryFlags& flags, const Options& options) {
     if (flags.forms() > 0 && flags.only_timeline)
         return fail(ErrorCode::usage, "--timeline cannot be used with --explain, --story or --export",
                     "omit one of them");
+    if (flags.reports && (flags.forms() > 0 || flags.only_timeline || flags.only_local || flags.journal))
+        return fail(ErrorCode::usage, "--report can be used only with --since", "omit the other options");
+    if (flags.reports) return gather_report(since, options).and_then([](const auto& report) { return print(report); });
     if (flags.explain || flags.story) return tell_one(flags, options);
     if (flags.bundle) return write_bundle(flags, since, options);
     const auto reader = read(flags, since, options);
@@ -216,7 +235,8 @@ Result<int> run(const HistoryFlags& flags, const Options& options) {
 }  // namespace
 
 Command add_history(CLI::App& app, Options& options) {
-    auto* command = app.add_subcommand("history", "Show this node's journal, and the timeline of all nodes");
+    auto* command =
+        app.add_subcommand("history", "Show the failovers and changes of the cluster, and this node's journal");
     auto flags = std::make_shared<HistoryFlags>();
     command->add_option("--since", flags->since, "Only entries since: 2h, or 2026-11-26T17:01:00Z")->type_name("WHEN");
     command->add_flag("--timeline", flags->only_timeline, "Only the timeline: the main events of all reachable nodes");
@@ -225,6 +245,7 @@ Command add_history(CLI::App& app, Options& options) {
     command->add_option("--story", flags->story, "One decision as a story for pgcm's tests")->type_name("N");
     command->add_option("--export", flags->bundle, "Export the journal to a file, for a replay; - is standard output")
         ->type_name("FILE");
+    command->add_flag("--report", flags->reports, "Print what a bug report needs, from all nodes that answer");
     command->add_option("--journal", flags->journal, "Read this journal or bundle; - is standard input")
         ->type_name("FILE");
     return {command, [flags, &options] { return run(*flags, options); }};

@@ -1,6 +1,7 @@
 // Dispatch: argv to a command, its result to an exit code.
 #include <cstdio>
 
+#include "audit.hpp"
 #include "config/instance.hpp"
 #include "exit.hpp"
 #include "hba.hpp"
@@ -87,6 +88,18 @@ std::vector<Command> add_commands(CLI::App& app, Options& options) {
     return commands;
 }
 
+// `pgcm help config set` is `pgcm config set --help`. An unknown command gets its usual error.
+std::vector<std::string> with_help_flag(std::vector<std::string> words, const CLI::App& app) {
+    if (words.empty() || words.front() != "help") return words;
+
+    words.erase(words.begin());
+    const auto is_named = [&](const CLI::App* command) { return command->get_name() == words.front(); };
+    if (!words.empty() && !words.front().starts_with('-') && app.get_subcommands(is_named).empty())
+        return {words.front()};
+    words.insert(std::ranges::find_if(words, [](const auto& word) { return word.starts_with('-'); }), "--help");
+    return words;
+}
+
 int run(int argc, char** argv) {
     CLI::App app{"Automatic failover for PostgreSQL streaming replication", "pgcm"};
     app.set_version_flag("-V,--version", version_text, "Print the version and those of the libraries, and exit");
@@ -97,15 +110,16 @@ int run(int argc, char** argv) {
     Options options;
     add_global_flags(app, options);
     const auto commands = add_commands(app, options);
+    const auto words = with_help_flag({argv + 1, argv + argc}, app);
     try {
-        app.parse(argc, argv);
+        app.parse(std::vector(words.rbegin(), words.rend()));
     } catch (const CLI::ParseError& error) {
         return end_of_parsing(app, error);
     }
     if (const auto checked = check_global_flags(options); !checked) return report(checked.error(), options);
     for (const auto& command : commands) {
         if (!command.app->parsed()) continue;
-        const auto code = command.run();
+        const auto code = run_audited(command, words, options);
         return code ? *code : report(for_instance(code.error(), options), options);
     }
     return report({ErrorCode::usage, "no command specified", "pgcm --help lists the commands"}, {});
@@ -125,6 +139,10 @@ int main(int argc, char** argv) {
     }
     if (command == "internal-host-shutdown") {
         const auto code = pgcm::cmd::stop_servers_at_host_shutdown(argc > 2 ? argv[2] : "");
+        return code ? *code : pgcm::cmd::report(code.error(), {});
+    }
+    if ((command == pgcm::cmd::store_change_command || command == pgcm::cmd::publish_change_command) && argc == 3) {
+        const auto code = pgcm::cmd::record_change(argv[2], command == pgcm::cmd::publish_change_command);
         return code ? *code : pgcm::cmd::report(code.error(), {});
     }
     if (command == pgcm::cmd::drain_command) {

@@ -22,6 +22,9 @@ struct Options {
     std::optional<std::string> timeout;
     SystemClock clock;
     mutable std::string loaded_instance;  // of the configuration that was read
+    // For the audit trail; empty unless the command changes something.
+    std::function<void()> before_step;
+    commands::NoteValues note_values;
 
     // A table for people: --table, or a terminal without --json.
     bool for_people() const;
@@ -111,6 +114,10 @@ Result<int> tell(const Result<commands::CommandResult>& answer, const Options& o
 Result<int> tell_steps(const OperationReport& report, const Options& options);
 // Re-clones the node, or restarts its server.
 Result<int> rebuild(const std::string& node, bool restarts, const ChangeOptions& flags, const Options& options);
+// The caller has locked the cluster.
+Result<commands::CommandResult> run_members_change(const config::Config& config, commands::MembersRequest request,
+                                                   const ChangeOptions& flags, const Options& options);
+// The same with the lock and the output.
 Result<int> change_members(const config::Config& config, const std::string& title, commands::MembersRequest request,
                            const ChangeOptions& flags, const Options& options);
 

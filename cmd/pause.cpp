@@ -30,9 +30,10 @@ Result<int> pause_node(const config::Config& config, const PauseArguments& argum
     if (config.find(*node)->maintenance.empty()) return tell(resumed, options);
     if (auto locked = arguments.flags.lock_cluster(config, "resume " + node->str()); !locked)
         return fail(locked.error());
-    const auto changed = commands::change_members(
-        config,
-        {.alters = {{*node, {"maintenance="}}}, .dry_run = arguments.flags.dry_run, .progress = progress(options)});
+    const auto changed = commands::change_members(config, {.alters = {{*node, {"maintenance="}}},
+                                                           .dry_run = arguments.flags.dry_run,
+                                                           .progress = progress(options),
+                                                           .note_values = options.note_values});
     if (!changed) return fail(changed.error());
     resumed.report.steps = changed->report.steps;
     return tell(resumed, options);

@@ -1,7 +1,11 @@
 #include "agent/agent.hpp"
+#include "commands/routes/follower.hpp"
 #include "config/load.hpp"
 #include "fleet.hpp"
 #include "options.hpp"
+#include "os/files.hpp"
+#include "os/host.hpp"
+#include "os/interface_address.hpp"
 
 namespace pgcm::cmd {
 namespace {
@@ -15,6 +19,20 @@ agent::RunOptions run_options(const Options& options, const config::Config& conf
     return run;
 }
 
+Result<int> serve_routes(const CLI::App& command, const commands::RouteFiles& files, const Options& options) {
+    if (command.count("--listen") + command.count("--http-config") > 0)
+        return fail(ErrorCode::usage, "--routes serves no HTTP", "run a second `pgcm serve` for that");
+    for (const auto& [flag, path] :
+         {std::pair{"--haproxy", files.haproxy}, {"--pgbouncer", files.pgbouncer + "/pgbouncer.ini"}})
+        if (command.count(flag) > 0 && !(is_absolute(path) && facts_of(path)))
+            return fail(ErrorCode::usage, std::string{flag} + ": " + path + " is not the absolute path of a file");
+
+    const auto config = options.configuration();
+    if (!config) return fail(config.error());
+    use_server_passwords(*config);
+    commands::follow_routes(*config, files, options.quiet ? -1 : options.verbosity);
+}
+
 }  // namespace
 
 Result<int> watch(const Options& options, const WatchFlags& flags) {
@@ -25,6 +43,9 @@ Result<int> watch(const Options& options, const WatchFlags& flags) {
         use_server_passwords(*config);
     else if (const auto switched = act_as_agent_user(*config); !switched)
         return fail(switched.error());
+
+    // The drop-in that sets this outlives network.virtual_ip.
+    if (environment("PGCM_PRIVATE_CAPABILITIES")) stop_passing_on_capabilities();
 
     auto run = run_options(options, *config);
     run.once = flags.once;
@@ -53,7 +74,17 @@ Command add_serve(CLI::App& app, Options& options) {
     command
         ->add_option("--http-config", *http_config, "With a directory of configurations: take [serve] from this file")
         ->type_name("FILE");
+    auto files = std::make_shared<commands::RouteFiles>();
+    auto* routes = command->add_flag("--routes")
+                       ->description("Instead of HTTP, keep this host's proxies in line with the members");
+    command->add_option("--haproxy", files->haproxy, "HAProxy's file (default: /etc/haproxy/haproxy.cfg)")
+        ->type_name("FILE")
+        ->needs(routes);
+    command->add_option("--pgbouncer", files->pgbouncer, "PgBouncer's directory (default: /etc/pgbouncer)")
+        ->type_name("DIR")
+        ->needs(routes);
     return {command, [=, &options]() -> Result<int> {
+                if (routes->count() > 0) return serve_routes(*command, *files, options);
                 if (const auto directory = options.configuration_directory())
                     return serve_directory(*directory, *listen, *http_config, options);
                 if (*http_config)

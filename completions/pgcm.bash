@@ -46,7 +46,7 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | -I | --instance | --http-port | --http-config | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --keep | --via | --tcp-timeout | --at | --bin-dir | --set | --reset | --without | --repository | --options | --program | --stanza | --every | --full-every | --to-point)
+            -c | --config | -I | --instance | --http-port | --http-config | --haproxy | --pgbouncer | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --keep | --via | --tcp-timeout | --at | --bin-dir | --set | --reset | --without | --repository | --options | --program | --stanza | --every | --full-every | --to-point)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
                 ((++i < COMP_CWORD)) || continue
                 [[ $word == -c || $word == --config ]] && config=--config=${COMP_WORDS[i]/#\~/$HOME}
@@ -58,7 +58,7 @@ _pgcm() {
     done
 
     case $prev in
-        -c | --config | --http-config | --view | --replay | --journal | --export | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --options | --program) _pgcm_files "$cur"; return ;;
+        -c | --config | --http-config | --haproxy | --pgbouncer | --view | --replay | --journal | --export | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --options | --program) _pgcm_files "$cur"; return ;;
         -I | --instance) _pgcm_offer "$cur" < <(_pgcm_instances); return ;;
         --pgdata | --output | --dir | --bin-dir | --repository) _pgcm_files "$cur" -d; return ;;
         --format) _pgcm_offer "$cur" < <(printf '%s\n' libpq uri jdbc asyncpg); return ;;
@@ -84,7 +84,8 @@ _pgcm() {
             init) flags="--cluster --http-port --address --name --pgdata --adopt --before-pause --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --restore --repository --options --program --stanza --every --full-every --take-over --to --to-point --timeline --partial -n --dry-run -y --yes" ;;
             join) flags="--address --name --pgdata --before-pause -n --dry-run" ;;
             alter) flags="--addresses -n --dry-run" ;;
-            remove | rebuild | recover | rotate | hand-back) flags="-n --dry-run -y --yes" ;;
+            remove | rebuild | recover | rotate) flags="-n --dry-run -y --yes" ;;
+            hand-back) flags="--force -n --dry-run -y --yes" ;;
             restart) flags="--rolling --pending -n --dry-run -y --yes" ;;
             settings) flags="--restart --reset -n --dry-run -y --yes" ;;
             probe) flags="-i --inventory" ;;
@@ -99,8 +100,8 @@ _pgcm() {
             resume) flags="-n --dry-run" ;;
             sync-standby) flags="-n --dry-run" ;;
             watch) flags="--once -n --dry-run" ;;
-            serve) flags="--listen --http-config" ;;
-            history) flags="--since --timeline --local --explain --story --export --journal" ;;
+            serve) flags="--listen --http-config --routes --haproxy --pgbouncer" ;;
+            history) flags="--since --timeline --local --explain --story --export --report --journal" ;;
             dsn) flags="--format --readers --pooler --via --tcp-timeout --dbname --user" ;;
             operation) flags="--wait --cancel -n --dry-run" ;;
             upgrade) flags="--to --check --bin-dir --set --no-link --rollback --finish --abandon -n --dry-run -y --yes" ;;
@@ -109,7 +110,7 @@ _pgcm() {
         case "$command $part" in
             'config check') flags="--offline" ;;
             'config set' | 'config unset' | 'witness add' | 'pooler add' | 'pooler remove') flags="-n --dry-run" ;;
-            'config monitor') flags="--address -n --dry-run -y --yes" ;;
+            'config monitor') flags="--address --routes -n --dry-run -y --yes" ;;
             'config haproxy') flags="--bind" ;;
             'config pgbouncer') flags="--output --dir --database --keep -n --dry-run" ;;
             'witness remove' | 'hba remove') flags="-n --dry-run -y --yes" ;;

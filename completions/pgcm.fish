@@ -11,7 +11,7 @@ function __pgcm_words
         switch $token
             case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --addresses --pgdata --durability --position \
                 --format --dbname --user --bind --output --dir --database --keep --via --tcp-timeout --at --bin-dir --set --reset --without -I --instance --http-port --http-config \
-                --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --repository --options --program --stanza --every --full-every --to-point
+                --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --repository --options --program --stanza --every --full-every --to-point --haproxy --pgbouncer
                 set value yes
             case '-*'
             case '*'
@@ -145,6 +145,7 @@ complete -c pgcm -n '__pgcm_at elect' -l without -x -a '(__pgcm_nodes)' -d 'What
 complete -c pgcm -n '__pgcm_at elect' -l view -r -F -d 'Evaluate a saved view or journal'
 complete -c pgcm -n '__pgcm_at elect' -l replay -r -F -d 'Replay the decisions of a journal or bundle'
 complete -c pgcm -n '__pgcm_at history' -l timeline -d 'Only the main events of all nodes'
+complete -c pgcm -n '__pgcm_at history' -l report -d 'What a bug report needs, from all nodes'
 complete -c pgcm -n '__pgcm_at history' -l local -d 'Connect to no other node'
 complete -c pgcm -n '__pgcm_at history' -l since -x -d 'Start of the period: 2h, or a time'
 complete -c pgcm -n '__pgcm_at history' -l explain -x -d 'One decision in full, by its number'
@@ -214,6 +215,10 @@ for command in init join alter remove rebuild restart settings promote demote fo
     complete -c pgcm -n "__pgcm_at $command" -s n -l dry-run -d 'Show what would be done, without changing anything'
 end
 complete -c pgcm -n '__pgcm_at watch' -l once -d 'Run one iteration, for cron and timers'
+complete -c pgcm -n '__pgcm_at hand-back' -l force -d 'Although the routes of the clients end'
+complete -c pgcm -n '__pgcm_at serve' -l routes -d 'Keep the proxies in line with the members'
+complete -c pgcm -n '__pgcm_at serve' -l haproxy -r -F -d 'The file of HAProxy'
+complete -c pgcm -n '__pgcm_at serve' -l pgbouncer -r -F -d 'The directory of PgBouncer'
 complete -c pgcm -n '__pgcm_at serve' -l http-config -r -F -d 'HTTP settings for a directory'
 complete -c pgcm -n '__pgcm_at serve' -l listen -x -d 'Listen here; may be repeated'
 
@@ -229,6 +234,7 @@ complete -c pgcm -n '__pgcm_needs_part config' -a haproxy -d 'Print a configurat
 complete -c pgcm -n '__pgcm_at config haproxy' -l bind -x -d 'Where HAProxy listens for the primary'
 complete -c pgcm -n '__pgcm_needs_part config' -a monitor -d 'Write the configuration of a monitoring host'
 complete -c pgcm -n '__pgcm_at config monitor' -F
+complete -c pgcm -n '__pgcm_at config monitor' -l routes -d 'Also write a key'
 complete -c pgcm -n '__pgcm_at config monitor' -l address -x -d 'Admit this address or network'
 complete -c pgcm -n '__pgcm_needs_part config' -a pgbouncer -d 'Print pgbouncer.ini for this cluster, or write the file of each node'
 complete -c pgcm -n '__pgcm_at config pgbouncer' -l output -x -a '(__fish_complete_directories)' -d 'Write the file of each node here'

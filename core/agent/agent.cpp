@@ -152,6 +152,7 @@ std::string Agent::status_message() const {
         message = failover::with_failed_logins(std::move(message), *last_view_, login_check_.rejecting());
         message = failover::with_slow_answers(std::move(message), observer_.prober().added_patience());
         message = with_hba_rejections(std::move(message), *last_view_);
+        message = with_health_checkers(std::move(message), route_check_.checkers());
         message = failover::with_host_alerts(std::move(message), alerts, *last_view_);
     }
     return failover::with_protocol_version(with_agent_version(std::move(message)));
@@ -217,6 +218,7 @@ failover::Output Agent::step(failover::Learned learned) {
 // Of an agent that acts, and stays for longer than one turn.
 void Agent::run_checks(const failover::Turn& turn, bool begins_action) {
     const auto& view = turn.view;
+    route_check_.observe(view);
     node_checker_->observe(view, turn.state, working_ > 0 || begins_action);
     archive_tracker_->observe(view, at_work_ || begins_action);
     if (config_.server.managed) hba_restorer_.observe(view);

@@ -11,6 +11,7 @@
 #include "agent/node_checker.hpp"
 #include "agent/outage_meter.hpp"
 #include "agent/publish.hpp"
+#include "agent/route_check.hpp"
 #include "agent/slot_keeper.hpp"
 #include "agent/virtual_ip/keeper.hpp"
 #include "monitor/host_watch.hpp"
@@ -110,6 +111,7 @@ class Agent {
     asio::awaitable<void> finish(View view);
     bool may_stop_when_idle() const;
     void keep_slots(const View& view);
+    std::optional<std::string> route_problem() const;
     Alerts own_alerts() const;
     Alerts all_alerts(const View& view) const;
     bool local_accepts() const;
@@ -151,6 +153,7 @@ class Agent {
     std::optional<NodeChecker> node_checker_;        // likewise
     std::optional<ArchiveTracker> archive_tracker_;  // likewise
     std::optional<VirtualIpKeeper> virtual_ip_;      // empty without network.virtual_ip, or unless it routes clients
+    RouteCheck route_check_{config_, around_.publisher.checks()};
     OutageMeter outage_;
     BootTime promoted_at_{};  // when the last promotion of the local server ended
     const std::shared_ptr<const Policy> shared_policy_ = std::make_shared<const Policy>(config_.policy);  // for HTTP

@@ -129,6 +129,16 @@ Alerts Agent::all_alerts(const View& view) const {
     return alerts;
 }
 
+std::optional<std::string> Agent::route_problem() const {
+    if (!config_.local || !config_.find(*config_.local)->needs_routes()) return std::nullopt;
+
+    if (virtual_ip_ && virtual_ip_->failure())
+        return "it cannot take " + config_.network.virtual_ip + ": " + virtual_ip_->failure()->what;
+    if (const auto pooler = poolers_.pooler_without_local_file())
+        return "pooler " + pooler->str() + " has no file for it";
+    return route_check_.problem();
+}
+
 Alerts Agent::own_alerts() const {
     Alerts alerts = host_checks_ ? host_checks_->alerts() : Alerts{};
     const auto add = [&](AlertCode code, Severity severity, Facts facts = {}) {
@@ -151,6 +161,8 @@ Alerts Agent::own_alerts() const {
         add(AlertCode::pooler_failed, Severity::warning, {{"message", *problem}});
     if (const auto problem = virtual_ip_ ? virtual_ip_->problem() : std::nullopt)
         add(AlertCode::virtual_ip_failed, Severity::warning, {{"message", *problem}});
+    if (const auto problem = route_problem(); problem && !has(AlertCode::not_routed))
+        add(AlertCode::not_routed, Severity::warning, {{"message", *problem}});
     if (const auto& veto = failover_.state().vetoed)
         add(AlertCode::hook_vetoed, Severity::warning, {{"message", *veto}});
     if (hooks_ && hooks_->failure()) {

@@ -33,7 +33,8 @@ bool AlertFilter::is_expected(const Alert& alert, const View& view) const {
         case AlertCode::sync_degraded: return planned_ || view.at < *started_at_ + grace_period;
         case AlertCode::change_unfinished: return true;  // the command ends before the last agent has its result
         case AlertCode::logical_slots_missing: return alert.severity == Severity::warning;
-        case AlertCode::hba_differs: return true;                        // the nodes are changed one after the other
+        case AlertCode::not_routed:                // a load balancer has yet to check an agent that has just started
+        case AlertCode::hba_differs: return true;  // the nodes are changed one after the other
         case AlertCode::pooler_failed: return alert.node != view.local;  // other agents report it without delay
         default: return failover::is_caused_by_reload(alert.code);
     }

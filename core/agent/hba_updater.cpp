@@ -7,6 +7,7 @@
 
 #include "agent/hba_restorer.hpp"
 #include "agent/source_addresses.hpp"
+#include "model/agent_status.hpp"
 #include "model/json_reader.hpp"
 #include "node/admin/key.hpp"
 #include "node/child_call.hpp"
@@ -210,6 +211,7 @@ asio::awaitable<void> HbaUpdater::store(std::string changes, bool as_superuser) 
 }
 
 std::string HbaUpdater::with_report(std::string status_message) const {
+    status_message = with_unfinished_rotation(std::move(status_message), secrets_.obstacle());
     return with_source_addresses(std::move(status_message), source_addresses_, config_, admin_key_);
 }
 

@@ -22,7 +22,7 @@ class HbaUpdater {
     void stop();
     // Also these hosts, to which members are moving.
     void admit(node::NodeHosts hosts) { new_hosts_ = std::move(hosts); }
-    // Adds from which addresses this host connects to the other members.
+    // Adds from which addresses this host connects to the other members, and the state of a rotation.
     std::string with_report(std::string status_message) const;
 
   private:

@@ -65,6 +65,7 @@ Alert alert_for(const CheckResult& result, const NodeName& local) {
         case FindingCode::certificate_expires: return alert(AlertCode::certificate_expires, what);
         case FindingCode::start_would_fail:
             return {AlertCode::start_would_fail, Severity::warning, local, result.facts};
+        case FindingCode::not_routed: return {AlertCode::not_routed, Severity::warning, local, result.facts};
         default: return alert(AlertCode::check_failed, what + " (" + std::string{name_of(result.code)} + ")");
     }
 }

@@ -9,10 +9,12 @@
 #include "bootstrap/patroni.hpp"
 #include "config/instance.hpp"
 #include "model/slot_names.hpp"
+#include "node/pooler/files.hpp"
 #include "node/rotation.hpp"
 #include "node/workers.hpp"
 #include "os/effective_user.hpp"
 #include "os/watch_unit.hpp"
+#include "output/units.hpp"
 #include "server/programs.hpp"
 #include "server/steps.hpp"
 
@@ -39,7 +41,7 @@ class HandBack {
           report_{"hand-back", request.dry_run, {}} {}
 
     Result<OperationReport> run() {
-        outcome_ = check();
+        outcome_ = check().and_then([&] { return check_routes(); });
         if (outcome_ && request_.agree && !request_.dry_run) outcome_ = request_.agree(plan());
 
         // The primary would be fenced when its agent stops.
@@ -57,6 +59,7 @@ class HandBack {
         else if (!under_patroni_)
             step("boot", "leave the server without a service: enable one of your own, or it stays down after a boot",
                  [] { return Result<void>{}; });
+        if (outcome_) report_losses();
         if (!outcome_) return fail(outcome_.error());
         return report_;
     }
@@ -95,12 +98,61 @@ class HandBack {
             .map([&](bool is_connected) { under_patroni_ = is_connected; });
     }
 
+    Result<void> check_routes() {
+        const auto row = query_as_superuser(server_, "SELECT pg_is_in_recovery(), current_setting('archive_mode')");
+        if (!row) return fail(row.error());
+        const bool is_primary = row->single() == "f";
+        losses_ = ending_routes();
+        const bool ends_writes = is_primary && !losses_.empty();
+        if (row->rows.at(0).at(1) != "off") losses_.push_back(ending_archive());
+        if (!ends_writes || request_.force) return {};
+
+        const auto detail = [](const Step& loss) { return loss.detail; };
+        return fail(
+            ErrorCode::refused, "clients would lose the primary: " + output::joined(losses_, detail, "; "),
+            "point them at " + node::client_address(*config_.find(*config_.local)).host + " first, then add --force");
+    }
+
+    std::vector<Step> ending_routes() const {
+        std::vector<Step> routes;
+        const auto add = [&](std::string name, const std::string& route, const std::string& effect) {
+            routes.push_back(
+                server::step_of(std::move(name), "keep " + route, StepState::skipped, route + " " + effect));
+        };
+        if (const auto& address = config_.network.virtual_ip; !address.empty())
+            add("virtual_ip", "the virtual IP address " + address, "expires when the primary's agent stops");
+        // Patroni answers the same checks.
+        for (const auto& checker : under_patroni_ ? HealthCheckers{} : request_.checkers)
+            add("load_balancer", "HAProxy or another load balancer at " + checker.address,
+                "drops this server, because its health check ends");
+        for (const auto& pooler : config_.poolers)
+            add("pooler", "the PgBouncer " + pooler.name.str(),
+                "returns to the host in its pgbouncer.ini at its next start, which may be a standby");
+        return routes;
+    }
+
+    Step ending_archive() const {
+        const auto own_files = query_as_superuser(
+            server_, "SELECT strpos(current_setting('archive_command'), " + literal(config_.state_dir) + ") > 0");
+        std::string detail =
+            "archive_command stays, but pgcm no longer watches the archive, or takes and expires backups";
+        if (own_files && own_files->single() == "t")
+            detail += "; it needs " + config_.state_dir + ", which a purge of the package deletes";
+        return server::step_of("archive", "keep the backups of the archive", StepState::skipped, detail);
+    }
+
+    void report_losses() {
+        for (const auto& loss : losses_) {
+            report_.steps.push_back(loss);
+            if (request_.progress) request_.progress(loss);
+        }
+    }
+
     std::string plan() const {
         auto text = "pgcm will no longer manage server " + server_.called() + ", which keeps running.";
         if (may_fail_over()) text += "\nThe cluster will no longer fail over. Run this command on the other nodes too.";
         if (!server_.is_debian_cluster()) text += "\nEnable a service of your own to start it at boot.";
-        if (!config_.network.virtual_ip.empty())
-            text += "\nNothing will keep the address " + config_.network.virtual_ip + " on the primary's host.";
+        for (const auto& loss : losses_) text += "\nWarning: " + loss.detail + ".";
         return text;
     }
 
@@ -149,6 +201,7 @@ class HandBack {
     const Conninfo caller_login_ = node::clear_postgres_environment();
     HostServer server_;
     bool under_patroni_ = false;
+    std::vector<Step> losses_;  // what ends with the agent
     OperationReport report_;
     Result<void> outcome_;
 };

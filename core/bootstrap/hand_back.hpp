@@ -1,6 +1,7 @@
 #pragma once
 // `pgcm hand-back`: undoes on one host what init or join did to its system, and leaves the server running.
 #include "commands/commands.hpp"
+#include "model/load_balancers.hpp"
 
 namespace pgcm::bootstrap {
 
@@ -11,6 +12,8 @@ struct HandBackRequest {
     bool dry_run = false;
     commands::Progress progress{};  // may be empty
     commands::Agree agree{};        // may be empty
+    HealthCheckers checkers{};      // of the local agent
+    bool force = false;             // although the clients' routes end
 };
 
 // Needs root and a local node. The first host also turns off the cluster's lease and failover. Can be repeated after an

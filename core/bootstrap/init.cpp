@@ -165,7 +165,7 @@ class Init {
         // The agent would remove standbys that are not members yet from synchronous_standby_names.
         if (!keeps_configuration_ && !state_.standbys.empty())
             return fail(ErrorCode::usage, "--durability cannot be used for a server that already has standbys",
-                        "omit it, join the standbys, then run: pgcm config set sync.mode=quorum sync.strict=true");
+                        "omit it, join the standbys, then run: pgcm config set cluster.durability=MODE");
         return {};
     }
 

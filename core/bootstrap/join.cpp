@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "bootstrap/addresses.hpp"
+#include "bootstrap/debian_units.hpp"
 #include "bootstrap/etcd_access.hpp"
 #include "bootstrap/host_files.hpp"
 #include "bootstrap/host_server.hpp"
@@ -17,9 +18,11 @@
 #include "bootstrap/patroni.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/unfinished_server.hpp"
+#include "commands/change_log.hpp"
 #include "commands/poolers.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
+#include "model/json_reader.hpp"
 #include "node/admin/key.hpp"
 #include "os/clock.hpp"
 #include "os/host_shutdown.hpp"
@@ -148,6 +151,8 @@ class Join {
         steps.step("join", "add this node to the membership", [&] { return as_agent({"join"}); });
         steps.start_agent();
         steps.step("member_logins", "test the logins on the other members", [&] { return test_members(); });
+        if (is_superuser())
+            steps.step("routes", "check that clients can reach this node", [&] { return check_routes(); });
     }
 
     // The configuration lists this node already, and it streams.
@@ -449,7 +454,7 @@ class Join {
         Invocation pgcm;
         pgcm.argv = {own_program(), "--config", request_.config_file, "--json"};
         pgcm.argv.insert(pgcm.argv.end(), words.begin(), words.end());
-        pgcm.environment = {{"PGCM_NODE", name_}};
+        pgcm.environment = {{"PGCM_NODE", name_}, {commands::nested_command_variable, "1"}};
         pgcm.run_as = server_.owner;
         pgcm.timeout = 24h * 365;  // each of its steps has a limit
         std::optional<Error> wrong;
@@ -486,6 +491,28 @@ class Join {
         }
         if (down.empty() && is_superuser()) wait_until_healthy();
         return down.empty() ? "" : fmt::format("unreachable, not tested: {}", fmt::join(down, ", "));
+    }
+
+    // The agent and the hosts of the proxies need a moment. What they have not done by then is left to the operator.
+    StepResult check_routes() const {
+        const SystemClock clock;
+        const auto status =
+            program({own_program(), "--config", request_.config_file, "--json", "status"}, server_.owner);
+        for (const auto deadline = clock.now() + 10s;; std::this_thread::sleep_for(500ms)) {
+            const auto missing = route_alert(wait_for(status).value_or(Outcome{}).output);
+            if (missing.empty() || clock.now() >= deadline) return missing;
+        }
+    }
+
+    std::string route_alert(const std::string& status_json) const {
+        const auto status = read_json(status_json, IfMalformed::discard);
+        if (!status.contains("alerts")) return "not checked, because `pgcm status` failed";
+        for (const auto& alert : status.at("alerts")) {
+            const bool is_unchecked = alert.at("code") == name_of(AlertCode::agent_missing) && is_systemd_running();
+            if (alert.at("node") == name_ && (is_unchecked || alert.at("code") == name_of(AlertCode::not_routed)))
+                return alert.at("text");
+        }
+        return "";
     }
 
     const InvitingCluster cluster_;

@@ -6,6 +6,7 @@
 #include <boost/algorithm/string/replace.hpp>
 #include <cctype>
 
+#include "commands/routes/haproxy_servers.hpp"
 #include "node/pooler/console.hpp"
 #include "node/pooler/files.hpp"
 #include "output/units.hpp"
@@ -14,7 +15,7 @@ namespace pgcm::commands {
 namespace {
 
 constexpr std::string_view haproxy_template =
-    R"(# Written by `pgcm config haproxy`. Print it again after adding or removing a node.
+    R"(# Written by `pgcm config haproxy`. pgcm-routes maintains the servers of the sections with a `# pgcm:` comment.
 global
     maxconn 1000
     user haproxy
@@ -41,7 +42,10 @@ listen primary
     # There is no other server, and a retry would keep the client from the next primary for a second.
     retries 0
     # `inter` must exceed the round trip to the nodes.
-    default-server inter 250ms fall 3 rise 1 on-marked-down shutdown-sessions
+    default-server inter 250ms fall 3 rise 1 on-marked-down shutdown-sessions tcp-ut 30s
+    # The process from before a reload checks nothing, so only TCP can end its sessions with a dead host.
+    srvtcpka-idle 5s
+    srvtcpka-intvl 5s
 {}
 listen standbys
     bind {}
@@ -61,12 +65,6 @@ constexpr milliseconds server_tcp_timeout = 2500ms;
 // Behind a paused pooler, the first login of a pool waits.
 constexpr milliseconds pooler_tcp_timeout = 10s;
 constexpr std::int64_t longest_connect_timeout = 10;
-
-std::string bracketed(const Address& address) {
-    const bool is_ipv6 = address.host.find(':') != std::string::npos;
-    return is_ipv6 ? fmt::format("[{}]:{}", address.host, address.port)
-                   : fmt::format("{}:{}", address.host, address.port);
-}
 
 std::string percent_encoded(const std::string& text) {
     std::string encoded;
@@ -159,6 +157,12 @@ Result<std::string> health_port(const config::Config& config) {
 
 }  // namespace
 
+std::string bracketed(const Address& address) {
+    const bool is_ipv6 = address.host.find(':') != std::string::npos;
+    return is_ipv6 ? fmt::format("[{}]:{}", address.host, address.port)
+                   : fmt::format("{}:{}", address.host, address.port);
+}
+
 Result<std::string> client_dsn(const config::Config& config, const DsnRequest& request, DsnFormat format) {
     const auto addresses = addresses_for(config, request);
     if (config.poolers.empty() && request.target == DsnTarget::poolers)
@@ -186,15 +190,11 @@ Result<std::string> haproxy_configuration(const config::Config& config, const Ad
     const auto port = health_port(config);
     if (!port) return fail(port.error());
 
-    std::string primaries, standbys;
+    auto primaries = "    " + haproxy_marker(HaproxyPool::primary, config) + "\n";
+    auto standbys = "    " + haproxy_marker(HaproxyPool::standbys, config) + "\n";
     std::vector<std::string> names;
     for (const auto& node : config.nodes) {
-        auto name = node.name.str();
-        std::ranges::replace_if(
-            name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '-' && c != '.'; }, '_');
-        if (std::ranges::count(names, name) > 0) name += fmt::format("_{}", names.size() + 1);
-        names.push_back(name);
-
+        const auto name = names.emplace_back(haproxy_name(node.name.str(), names));
         const auto line = fmt::format("    server {} {} check port {}{}\n", name, bracketed(node::client_address(node)),
                                       *port, config.serve.cert.empty() ? "" : " check-ssl verify none");
         if (!node.is_copy()) primaries += line;

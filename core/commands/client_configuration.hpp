@@ -14,6 +14,9 @@ struct DsnRequest {
     std::optional<milliseconds> tcp_timeout{};  // after which a silent server counts as dead
 };
 
+// "10.0.0.1:5432", "[::1]:5432".
+std::string bracketed(const Address& address);
+
 // Error: usage, if the cluster has no such server.
 Result<std::string> client_dsn(const config::Config& config, const DsnRequest& request, DsnFormat format);
 

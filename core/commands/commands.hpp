@@ -3,6 +3,7 @@
 // done.
 
 #include "config/members.hpp"
+#include "model/change_record.hpp"
 #include "model/decision.hpp"
 #include "model/view.hpp"
 #include "server/operations.hpp"
@@ -21,6 +22,7 @@ struct CommandResult {
 
 using Progress = server::StepProgress;
 using Agree = std::function<Result<void>(const std::string& plan)>;  // asked before anything is done
+using NoteValues = std::function<void(const ValueChanges&)>;         // for the audit trail, before they change
 
 struct Request {
     ActionKind kind{};             // promote, rejoin (demote), follow, set_sync_names
@@ -43,7 +45,7 @@ struct SwitchoverOptions {
     bool dry_run = false;
     Progress progress{};  // may be empty
     Agree agree{};        // may be empty
-    bool force = false;   // also to a node whose libraries differ
+    bool force = false;   // also to a node that is not sound
 };
 
 // On any node's host: writes the request on the primary, and watches until the old primary streams from the new one.
@@ -81,8 +83,9 @@ struct MembersRequest {
     std::optional<config::Witness> adds_witness{};
     std::optional<NodeName> removes_witness{};
     bool dry_run = false;
-    Progress progress{};  // may be empty
-    Agree agree{};        // may be empty
+    Progress progress{};       // may be empty
+    Agree agree{};             // may be empty
+    NoteValues note_values{};  // may be empty
 };
 
 // On any node's host: changes the list of members that the cluster keeps (PROTOCOL.md, "Members"), one voter at a time,
@@ -112,6 +115,7 @@ struct SettingsRequest {
     Progress progress{};                         // may be empty
     Agree agree{};                               // may be empty
     std::function<Result<void>()> lock_again{};  // a rolling restart ends all sessions of the command's lock
+    NoteValues note_values{};                    // may be empty
 };
 struct Settings {
     std::vector<NodeName> nodes;  // that answered, the primary first

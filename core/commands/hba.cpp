@@ -85,6 +85,7 @@ class HbaCommand {
         auto edited = apply_hba_edit(stored->rows.at(0).at(1).value_or(""), edit);
         if (!edited) co_return fail(edited.error());
         edited_ = std::move(*edited);
+        if (request_.note_values) request_.note_values(ValueChanges(1, edited_.change));
         co_return Result<void>{};
     }
 

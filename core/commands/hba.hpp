@@ -15,8 +15,9 @@ Result<std::vector<HbaFile>> list_hba(const config::Config& config);
 struct HbaRequest {
     HbaEdit edit;
     bool dry_run = false;
-    Progress progress{};  // may be empty
-    Agree agree{};        // may be empty
+    Progress progress{};       // may be empty
+    Agree agree{};             // may be empty
+    NoteValues note_values{};  // may be empty
 };
 // Changes all available nodes or none; the others follow when they return. If the process ends before the change is
 // stored, the agents roll it back.

@@ -83,6 +83,7 @@ Result<EditedHba> apply_hba_edit(const std::string& entries, const HbaEdit& edit
             return fail(ErrorCode::usage,
                         fmt::format("cannot remove \"{}\": it is not an entry added by pgcm hba", edit.entry),
                         "pgcm hba list");
+        edited.change.before = *found;
         edited.summary = fmt::format("remove \"{}\"", *found);
         lines.erase(found);
     } else {
@@ -92,6 +93,7 @@ Result<EditedHba> apply_hba_edit(const std::string& entries, const HbaEdit& edit
             return fail(ErrorCode::usage, fmt::format("--position must be between 1 and {}", lines.size() + 1),
                         "pgcm hba list");
         lines.insert(lines.begin() + edited.added - 1, edit.entry);
+        edited.change.after = edit.entry;
         edited.summary = fmt::format("add \"{}\" as entry {}", edit.entry, edited.added);
     }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "model/change_record.hpp"
 #include "model/error.hpp"
 
 namespace pgcm::commands {
@@ -29,6 +30,7 @@ struct EditedHba {
     std::string entries;
     std::string summary;       // add "..." as entry 2
     std::ptrdiff_t added = 0;  // the number of the new entry
+    ValueChange change{"pg_hba"};
 };
 // Adding an existing entry moves it to the position, if there is one. Error: usage.
 Result<EditedHba> apply_hba_edit(const std::string& entries, const HbaEdit& edit);

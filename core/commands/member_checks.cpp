@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "config/cluster_keys.hpp"
+#include "config/sources.hpp"
 #include "failover/membership/change_plan.hpp"
 #include "model/agent_status.hpp"
 #include "server/server_connection.hpp"
@@ -37,17 +39,51 @@ asio::awaitable<Result<void>> test_new_addresses(const config::Config& config, c
     co_return Result<void>{};
 }
 
-bool needs_adaptive_protocol(const config::Config& config) {
-    return config.durability == config::Durability::adaptive ||
-           std::ranges::any_of(config.nodes, [](const auto& node) { return !node.tags.empty(); });
+int protocol_needed_by(const config::Config& config) {
+    const auto is_new = [](const auto& key) {
+        return key.first == "network.virtual_ip" || config::is_derived(key.second);
+    };
+    if (std::ranges::any_of(config.cluster_keys, is_new)) return failover::protocol_with_virtual_ip;
+
+    const bool has_tags = std::ranges::any_of(config.nodes, [](const auto& node) { return !node.tags.empty(); });
+    return has_tags || config.durability == config::Durability::adaptive ? failover::protocol_with_adaptive
+                                                                         : failover::protocol_with_cluster_keys;
 }
 
 std::string against_absent_agents(const config::Config& current, const config::Config& target, const View& view) {
-    if (needs_adaptive_protocol(current) || !needs_adaptive_protocol(target)) return {};
+    if (protocol_needed_by(target) <= protocol_needed_by(current)) return {};
     for (const auto& node : target.nodes)
         if (agent_version(node.name, view).empty())
             return "the agent of " + node.name.str() + " is not connected, and may be of an earlier release of pgcm";
     return {};
+}
+
+// By "sync.mode" or "node.p2.priority", because a member's position may change.
+static std::map<std::string, std::string> values_by_key(const config::Config& config) {
+    std::map<std::string, std::string> values;
+    std::string member;
+    for (auto [key, index, value] : config::entries_of(config)) {
+        if (value.size() >= 2 && (value.front() == '"' || value.front() == '\''))
+            value = value.substr(1, value.size() - 2);
+        if (index && key.ends_with(".name")) member = value;
+        if (index) key.insert(key.find('.'), "." + member);
+        values[key] = value;
+    }
+    return values;
+}
+
+ValueChanges changed_values(const config::Config& before, const config::Config& after) {
+    std::map<std::string, ValueChange> all;
+    for (const auto& [key, value] : values_by_key(before)) all[key].before = value;
+    for (const auto& [key, value] : values_by_key(after)) all[key].after = value;
+
+    ValueChanges changes;
+    for (const auto& [key, change] : all) {
+        const bool is_in_both = change.before && change.after;
+        if (change.before != change.after && (is_in_both || key.ends_with(".conninfo")))
+            changes.push_back({key, change.before, change.after});
+    }
+    return changes;
 }
 
 std::string consequences(const Policy& before, const Policy& after) {

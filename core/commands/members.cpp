@@ -16,6 +16,7 @@
 #include "failover/membership/change_checks.hpp"
 #include "failover/membership/etcd_vote_change.hpp"
 #include "failover/membership/members.hpp"
+#include "model/load_balancers.hpp"
 #include "model/login.hpp"
 #include "monitor/observer.hpp"
 #include "node/pooler/console.hpp"
@@ -44,6 +45,7 @@ class MembersCommand {
         if (done) done = co_await check_request();
         if (done && request_.dry_run) done = co_await run_steps();
         if (done && !request_.dry_run) done = co_await carry_out_request();
+        if (done && request_.removes) note_load_balancers();
         if (!done) co_return fail(done.error());
         co_return answer_;
     }
@@ -96,6 +98,7 @@ class MembersCommand {
         if (done) done = co_await check_cluster();
         if (done && request_.agree && !request_.dry_run)
             done = request_.agree(summary_ + consequences(config_.policy, target_.policy));
+        if (done && request_.note_values) request_.note_values(changed_values(original_, target_));
         co_return done;
     }
 
@@ -147,6 +150,15 @@ class MembersCommand {
         const auto& step = answer_.report.steps.emplace_back(server::step_of(
             std::string{lost_standby_step}, "remove " + lost, StepState::skipped,
             fmt::format("no node may fail while {0} is down; if it is lost for good, run: pgcm remove {0}", lost)));
+        if (request_.progress) request_.progress(step);
+    }
+
+    void note_load_balancers() {
+        const auto addresses = load_balancers_text(answer_.view);
+        if (addresses.empty()) return;
+        const auto& step = answer_.report.steps.emplace_back(server::step_of(
+            "load_balancers", "remove " + member_.str() + " from the load balancer at " + addresses, StepState::skipped,
+            "pgcm-routes does that where it runs; elsewhere, delete that server from its configuration"));
         if (request_.progress) request_.progress(step);
     }
 
@@ -290,7 +302,7 @@ class MembersCommand {
             !failover::against_replication(*serving.front(), planned_.current, Lsn{}, answer_.view).empty();
         const bool has_tags = std::ranges::any_of(target_.nodes, [](const auto& node) { return !node.tags.empty(); });
         if (has_tags) planned_.needs_upgraded_agents = true;
-        if (needs_adaptive_protocol(target_)) planned_.least_protocol = failover::protocol_with_adaptive;
+        planned_.least_protocol = protocol_needed_by(target_);
         change_.emplace(planned_);
         return {};
     }

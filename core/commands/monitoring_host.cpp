@@ -2,12 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <boost/algorithm/string/replace.hpp>
+#include <boost/algorithm/string/trim.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/ip/network_v4.hpp>
 #include <boost/asio/ip/network_v6.hpp>
 
 #include "commands/fleet.hpp"
 #include "config/etcd.hpp"
+#include "config/members.hpp"
 #include "config/sources.hpp"
 #include "config/values.hpp"
 #include "operation/blocking_cluster.hpp"
@@ -37,8 +40,23 @@ Result<std::string> password_for(operation::BlockingCluster& cluster, const post
     return session.password();
 }
 
-std::string with_password(postgres::Conninfo conninfo, const std::string& password) {
-    return config::toml_string(conninfo.set("passfile", "").set("password", password).str());
+// As TOML, with the passwords that entries_of() masks.
+std::string monitoring_sections(const config::Config& config, bool only_members) {
+    std::string text, header;
+    for (auto entry : config::entries_of(config)) {
+        if (!is_needed_to_monitor(entry, config) || (only_members && !entry.index)) continue;
+        if (entry.label == "node.conninfo")
+            entry.value = config::toml_string(config.nodes.at(*entry.index).conninfo.str());
+        if (entry.label == "witness.conninfo")
+            entry.value = config::toml_string(config.witnesses.at(*entry.index).conninfo.str());
+
+        const auto dot = entry.label.find('.');
+        const auto section = entry.label.substr(0, dot);
+        if (const auto place = entry.path().substr(0, entry.path().find('.')); std::exchange(header, place) != place)
+            text += entry.index ? fmt::format("\n[[{}]]\n", section) : fmt::format("\n[{}]\n", section);
+        text += fmt::format("{} = {}\n", entry.label.substr(dot + 1), entry.value);
+    }
+    return text;
 }
 
 asio::awaitable<void> probe_with_membership(CurrentCluster& current, const Clock& clock, bool with_inventory) {
@@ -73,30 +91,24 @@ Result<std::string> monitoring_configuration(const config::Config& config) {
         if (!password) password = password_for(cluster, remote.reach(node), node.name);
     if (!password) return fail(password.error());
 
-    std::string text =
-        "# For `pgcm status` and `pgcm serve` on a host without a node. It has the password of pgcm's role.\n";
-    std::string header;
-    for (auto entry : config::entries_of(config)) {
-        if (!is_needed_to_monitor(entry, config)) continue;
-        if (entry.label == "node.conninfo")
-            entry.value = with_password(config.nodes.at(*entry.index).conninfo, *password);
-        if (entry.label == "witness.conninfo") {
-            const auto& witness = config.witnesses.at(*entry.index);
-            const auto own_password = password_for(cluster, remote.reach(witness), witness.name);
-            if (!own_password) return fail(own_password.error());
-            entry.value = with_password(witness.conninfo, *own_password);
-        }
-
-        const auto dot = entry.label.find('.');
-        const auto section = entry.label.substr(0, dot);
-        if (const auto place = entry.path().substr(0, entry.path().find('.')); std::exchange(header, place) != place)
-            text += entry.index ? fmt::format("\n[[{}]]\n", section) : fmt::format("\n[{}]\n", section);
-        text += fmt::format("{} = {}\n", entry.label.substr(dot + 1), entry.value);
+    for (auto& node : remote.nodes) node.conninfo.set("passfile", "").set("password", *password);
+    for (auto& witness : remote.witnesses) {
+        const auto own_password = password_for(cluster, remote.reach(witness), witness.name);
+        if (!own_password) return fail(own_password.error());
+        witness.conninfo.set("passfile", "").set("password", *own_password);
     }
-    return text + "\n[serve]\nlisten = \"127.0.0.1:9889\"\n";
+    return "# For `pgcm status` and `pgcm serve` on a host without a node. It has the password of pgcm's role.\n" +
+           monitoring_sections(remote, false) + "\n[serve]\nlisten = \"127.0.0.1:9889\"\n";
 }
 
-Result<std::string> monitoring_hba_entry(const config::Config& config, const std::string& address) {
+std::string with_current_members(std::string_view text, const config::Config& config) {
+    auto others = config::with_members(text, {});
+    while (others.find("\n\n\n") != std::string::npos) boost::replace_all(others, "\n\n\n", "\n\n");
+    return boost::trim_right_copy(others) + "\n" + monitoring_sections(config, true);
+}
+
+Result<std::string> monitoring_hba_entry(const config::Config& config, const std::string& address,
+                                         const std::string& host_role) {
     namespace ip = boost::asio::ip;
     const bool is_v6 = address.find(':') != std::string::npos;
     const auto network = address.find('/') != std::string::npos ? address : address + (is_v6 ? "/128" : "/32");
@@ -114,8 +126,13 @@ Result<std::string> monitoring_hba_entry(const config::Config& config, const std
     const auto* type = login.get("sslmode").value_or("").starts_with("verify") || login.get("sslmode") == "require"
                            ? "hostssl"
                            : "host";
-    return fmt::format("{} {} {} {} scram-sha-256", type, quoted(login.get("dbname").value_or("")),
-                       quoted(login.get("user").value_or("pgcm")), network);
+    auto databases = quoted(login.get("dbname").value_or(""));
+    auto roles = quoted(login.get("user").value_or("pgcm"));
+    if (!host_role.empty()) {
+        if (databases != "pgcm") databases += ",pgcm";
+        roles += "," + host_role;
+    }
+    return fmt::format("{} {} {} {} scram-sha-256", type, databases, roles, network);
 }
 
 CurrentCluster probe_current_cluster(config::Config config, const Clock& clock, bool with_inventory) {

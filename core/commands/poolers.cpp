@@ -148,20 +148,20 @@ Result<MembersRequest> request_to_add(const config::Config& config, const config
 
 asio::awaitable<std::optional<MissingPoolerFile>> find_missing_pooler_file(const config::Config& before,
                                                                            const config::Config& after) {
-    const auto is_eligible = [](const config::Node& node) { return !node.is_copy() && !node.nofailover; };
     const auto executor = co_await asio::this_coro::executor;
     std::optional<MissingPoolerFile> unverified;
     for (const auto& node : after.nodes) {
         const auto address = node::client_address(node);
         const auto* old = before.find(node.name);
-        if (!is_eligible(node) || (old != nullptr && is_eligible(*old) && node::client_address(*old) == address))
+        if (!node.needs_routes() || (old != nullptr && old->needs_routes() && node::client_address(*old) == address))
             continue;
 
         for (const auto& pooler : after.poolers) {
             node::PoolerConsole console{executor, after, pooler};
             const auto state = co_await console.state();
             if (!state) unverified = MissingPoolerFile{pooler.name, node.name, false};
-            if (state && std::ranges::count(state->nodes, address) == 0)
+            // Until its file is there, the node's agent reports not_routed.
+            if (state && !state->is_managed && std::ranges::count(state->nodes, address) == 0)
                 co_return MissingPoolerFile{pooler.name, node.name, true};
         }
     }

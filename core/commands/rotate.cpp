@@ -6,6 +6,7 @@
 #include <list>
 
 #include "commands/commands.hpp"
+#include "commands/routes/host_key.hpp"
 #include "failover/membership/change_checks.hpp"
 #include "model/agent_status.hpp"
 #include "monitor/observer.hpp"
@@ -22,11 +23,6 @@ namespace {
 
 // For the standbys to replay the change, and for the agents to sign with the new key.
 constexpr milliseconds rotation_settle_timeout = 15s;
-
-// The statements hold verifiers. A commit that a failover loses would turn the passwords back.
-constexpr std::string_view rotation_session_sql =
-    "SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_error_statement = panic;"
-    " SET log_transaction_sample_rate = 0; SET pg_stat_statements.track = none; SET synchronous_commit = on";
 
 class RotateCommand {
   public:
@@ -114,6 +110,10 @@ class RotateCommand {
                            "the last rotation is not complete" + (stragglers_.empty() ? "" : ": " + stragglers_text()),
                            "bring back or remove such a node or witness, and write a pooler's auth file again");
         next_ = *next;
+
+        auto hosts = co_await read_host_keys(primary(), key_);
+        if (!hosts) co_return failed_on(primary(), hosts.error());
+        hosts_ = std::move(*hosts);
         co_return Result<void>{};
     }
 
@@ -121,14 +121,16 @@ class RotateCommand {
         std::string text =
             "The roles pgcm and replicator will get new passwords, and the cluster a new admin key. Failover stays "
             "on.\n"
-            "Others that log in with these roles, such as a monitoring host, will need the new password.";
+            "Others that log in with these roles, such as a monitoring host, are disconnected and will need the new "
+            "password.";
+        for (const auto& host : hosts_) text += "\nThe host with the role " + host.role + " fetches it by itself.";
         if (!unavailable_.empty())
             text += "\nUnavailable nodes fetch them when they return with pgcm 0.2.0 or later: " + unavailable_ + ".";
         return text;
     }
 
     asio::awaitable<Result<void>> run_on_primary(std::string sql) {
-        std::string settings{rotation_session_sql};
+        std::string settings{node::secret_session_sql};
         auto done = co_await primary().query(std::move(settings));
         if (done) done = co_await primary().query(std::move(sql));
         if (done) co_return Result<void>{};
@@ -153,6 +155,8 @@ class RotateCommand {
             if (!verifier) co_return fail(verifier.error());
             sql += fmt::format("ALTER ROLE {} PASSWORD '{}';", login.first, *verifier);
         }
+
+        for (const auto& host : hosts_) sql += share_password_sql(host, next_.own_password(), next_.admin_key);
 
         std::string table = "pgcm.backup";
         const auto backup = co_await read_sealed(std::move(table));
@@ -192,6 +196,8 @@ class RotateCommand {
     }
 
     bool expects_progress() const {
+        const auto is_behind = [&](const config::Pooler& pooler) { return stragglers_.contains(pooler.name.str()); };
+        if (!hosts_.empty() && std::ranges::any_of(config_.poolers, is_behind)) return true;
         return std::ranges::any_of(agents_, [&](const operation::AdminClient& client) {
             return stragglers_.contains(client.node().str()) && config_.find(client.node())->delay == 0ms;
         });
@@ -218,6 +224,7 @@ class RotateCommand {
     std::list<operation::AdminClient> agents_;  // the primary's is the first
     std::string unavailable_;
     node::Secrets next_;
+    std::vector<HostKey> hosts_;
     bool is_stored_ = false;
     std::map<std::string, std::string> stragglers_;  // why each still has the previous secrets
 };

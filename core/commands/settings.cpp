@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <csignal>
 #include <cstdlib>
@@ -64,6 +65,7 @@ class SettingsCommand {
         warn_of_data_loss(*changes);
         if (request_.agree && !request_.dry_run)
             if (auto agreed = request_.agree(plan()); !agreed) co_return fail(agreed.error());
+        note_values(*changes);
         if (auto ready = co_await prepare(*changes); !ready) co_return fail(ready.error());
         if (auto starts = co_await test_starts(*changes); !starts) co_return fail(starts.error());
         if (auto found = co_await find_reset_limits(*changes); !found) co_return fail(found.error());
@@ -143,6 +145,17 @@ class SettingsCommand {
     void report(Step step) {
         result_.report.steps.push_back(std::move(step));
         if (request_.progress) request_.progress(result_.report.steps.back());
+    }
+
+    void note_values(const std::vector<Parameter>& changes) const {
+        ValueChanges values;
+        for (const auto& change : changes) {
+            auto& value = values.emplace_back(ValueChange{change.name});
+            for (const auto& [name, present] : on_primary_)
+                if (boost::iequals(name, change.name)) value.before = present;
+            if (!change.resets) value.after = change.value;
+        }
+        if (request_.note_values) request_.note_values(values);
     }
 
     void warn_of_data_loss(const std::vector<Parameter>& changes) {

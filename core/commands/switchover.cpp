@@ -115,7 +115,7 @@ class SwitchoverCommand {
         if (reasons.front().rule == Rule::libraries_differ)
             return fail(ErrorCode::refused, what + ": " + operation::told(reasons.front()),
                         "see `pgcm status`; to switch anyway, add --to NODE --force, and REINDEX before clients write");
-        if (reasons.front().rule == Rule::not_serving)
+        if (reasons.front().rule == Rule::not_serving || reasons.front().rule == Rule::not_routed)
             return fail(ErrorCode::refused, what + ": " + operation::told(reasons.front()),
                         "see `pgcm status`; to switch anyway, add --to NODE --force");
         const Reasons others{reasons.begin() + 1, reasons.end()};
@@ -129,8 +129,8 @@ class SwitchoverCommand {
         auto against = failover::against_switchover(view, state, config_.policy, to);
         if (against.empty() && !options_.force &&
             failover::needs_forced_switchover(*view.find(to), *view.find(from_), view))
-            against.push_back(
-                {failover::reports_damage(to, view) ? Rule::not_serving : Rule::libraries_differ, to, {}});
+            against.push_back(failover::reports_damage(to, view) ? Reason{Rule::not_serving, to, {}}
+                                                                 : failover::defect_of(to, view));
         return against;
     }
 

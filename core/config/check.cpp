@@ -57,13 +57,10 @@ void check_durability(const Config& config, Findings& out) {
         config.sources.given.contains("cluster.durability") || config.cluster_keys.contains("sync.strict");
     if ((policy.sync_strict && !unmanaged) || chosen || config.synchronous_nodes() < 3) return;
 
-    const bool needs_mode =
-        unmanaged || (policy.sync_mode == SyncMode::automatic && config.sources.given.contains("sync.mode"));
     const bool needs_lease = policy.quorum == Quorum::any && config.server.managed;
     add(out, Severity::notice, FindingCode::sync_not_strict, "sync.strict",
         "is not in effect, so a failover can lose acknowledged commits",
-        fmt::format("pgcm config set {}{}sync.strict=true", needs_lease ? "failover.quorum=majority " : "",
-                    needs_mode ? "sync.mode=quorum " : ""));
+        fmt::format("pgcm config set {}cluster.durability=strict", needs_lease ? "failover.quorum=majority " : ""));
 }
 
 void check_run_as(const ServerSettings& server, Findings& out) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "config/key_hints.hpp"
 #include "config/nearest.hpp"
 #include "config/sources.hpp"
 #include "config/toml_edit.hpp"
@@ -43,9 +44,11 @@ constexpr auto cluster_wide_keys = std::to_array<std::string_view>({
     "sync.degrade_after",
     "rejoin.source",
     "rejoin.max_rate",
+    "network.virtual_ip",
 });
 
-Error not_cluster_wide(std::string_view key) {
+Error not_cluster_wide(std::string_view key, const std::optional<std::string>& value) {
+    const auto command = how_to_set(key, value.value_or("VALUE"));
     const auto dot = key.find('.');
     const auto* section = known_section(key.substr(0, dot));
     const auto name = key.substr(dot + 1);
@@ -56,15 +59,10 @@ Error not_cluster_wide(std::string_view key) {
         return {ErrorCode::usage,
                 fmt::format("there is no key {}; the nearest is {}", toml_string(key),
                             *std::ranges::min_element(cluster_wide_keys, {}, distance)),
-                "`pgcm config show` lists the keys; `pgcm settings` changes those of PostgreSQL"};
+                command.value_or("`pgcm config show` lists the keys; `pgcm settings` changes those of PostgreSQL")};
     }
 
-    Error error{ErrorCode::usage, fmt::format("{} cannot be set for the whole cluster", key),
-                "edit pgcm.toml on each host, then run: sudo systemctl reload pgcm-watch"};
-    if (section->section == "node") error.hint = "pgcm alter NODE KEY=VALUE";
-    if (section->section == "witness") error.hint = "pgcm witness add NAME CONNINFO";
-    if (section->section == "pooler") error.hint = "pgcm pooler add NAME CONNINFO";
-    return error;
+    return {ErrorCode::usage, fmt::format("{} cannot be set for the whole cluster", key), command.value_or("")};
 }
 
 std::optional<std::int64_t> integer_in(std::string_view text) {
@@ -97,6 +95,10 @@ bool is_cluster_wide(std::string_view key) {
     return std::ranges::find(cluster_wide_keys, key) != cluster_wide_keys.end();
 }
 
+bool is_derived(std::string_view toml_value) {
+    return toml_value == toml_string(derived_value);
+}
+
 ClusterKeys cluster_keys_of(const Membership& members) {
     const auto root = table_if_valid(members.toml);
     if (!root) return {};
@@ -116,7 +118,7 @@ Membership with_cluster_keys(Membership members, const ClusterKeys& keys) {
 }
 
 Result<Membership> with_key(Membership members, std::string_view key, const std::optional<std::string>& value) {
-    if (!is_cluster_wide(key)) return fail(not_cluster_wide(key));
+    if (!is_cluster_wide(key)) return fail(not_cluster_wide(key, value));
     if (value && !is_utf8(*value)) return fail(ErrorCode::usage, fmt::format("the value of {} is not UTF-8", key));
 
     auto keys = cluster_keys_of(members);

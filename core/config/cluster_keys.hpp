@@ -13,6 +13,10 @@ inline constexpr std::string_view cluster_wide_section = "cluster_wide";
 // it, so commands, hooks, paths and secrets may not.
 bool is_cluster_wide(std::string_view key);
 
+// As the cluster-wide value of sync.mode or sync.strict: cluster.durability decides, whatever a file says.
+inline constexpr std::string_view derived_value = "derived";
+bool is_derived(std::string_view toml_value);
+
 ClusterKeys cluster_keys_of(const Membership& members);
 Membership with_cluster_keys(Membership members, const ClusterKeys& keys);  // replaces all of them
 

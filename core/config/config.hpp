@@ -28,6 +28,8 @@ struct Node {
     bool takes_readers() const { return reads && maintenance.empty(); }
     // It never leads, and no commit waits for it.
     bool is_copy() const { return !votes || !follows.empty() || delay > milliseconds{0}; }
+    // It may become the primary, so writers must be able to reach it.
+    bool needs_routes() const { return !is_copy() && !nofailover; }
     bool operator==(const Node&) const = default;
 };
 

@@ -63,21 +63,21 @@ void fill_policy(Config& config) {
     }
 }
 
-// For where this host keeps the list of members. Whatever else is wrong in the file may be right with that list.
-Config without_members(std::string_view toml, std::string_view path) {
+}  // namespace
+
+Config as_written(std::string_view toml, std::string_view path) {
     Config config;
     config.path = path;
     Reader reader{toml, config.path, false};
     list_keys(reader, config);
+    config.sources = find_sources(config, reader, config, false);
     return config;
 }
-
-}  // namespace
 
 Result<Config> load(const std::string& path, const HostIdentity& around, const std::optional<Membership>& told) {
     const auto file = read_file(path);
     if (!file) return fail(file.error());
-    const auto place = without_members(file->text, path);
+    const auto place = as_written(file->text, path);
     const auto members = told ? told : kept_members(place.state_dir, place.cluster);
     auto config = parse(file->text, path, around, file->others_may_read, members);
     if (const auto moves = config && members ? read_moves(place.state_dir) : Moves{}; !moves.empty())

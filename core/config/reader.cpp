@@ -8,6 +8,7 @@
 
 #include "config/cluster_keys.hpp"
 #include "config/conninfo_syntax.hpp"
+#include "config/key_hints.hpp"
 #include "config/nearest.hpp"
 #include "config/toml.hpp"
 #include "config/toml_syntax.hpp"
@@ -53,6 +54,13 @@ std::string_view type_of(const toml::node& node) {
         "nothing",   "a table",        "an array",       "a string",      "an integer", "a floating-point number",
         "a boolean", "a date or time", "a date or time", "a date or time"};
     return names.at(static_cast<std::size_t>(node.type()));
+}
+
+// For a key that is in the wrong place. Empty: no command sets it.
+std::string command_for(std::string_view key) {
+    const auto instruction = how_to_set(key).value_or("");
+    if (instruction.starts_with("pgcm ")) return "delete it here, and run: " + instruction;
+    return instruction.starts_with("edit ") ? "" : instruction;
 }
 
 // The entries of a table in the file's order.
@@ -131,7 +139,8 @@ void Reader::File::check_section(const toml::key& key, const toml::node& value) 
     if (known == nullptr)
         return fail(key.source(), shown(name),
                     fmt::format("there is no such {}; the nearest is {}", value.is_table() ? "section" : "key",
-                                nearest_section(name)));
+                                nearest_section(name)),
+                    command_for(name));
     if (!known->repeated) {
         if (value.is_table()) return check_keys(*known, *value.as_table());
         return fail(key.source(), name, fmt::format("expected a section, found {}", type_of(value)),
@@ -151,11 +160,14 @@ void Reader::File::check_section(const toml::key& key, const toml::node& value) 
 }
 
 void Reader::File::check_keys(const SectionKeys& known, const toml::table& table) {
-    for (const auto& [key, value] : in_order(table))
-        if (!known.has(key->str()))
-            return fail(key->source(), fmt::format("{}.{}", known.section, shown(key->str())),
-                        fmt::format("there is no such key; the nearest is {}", nearest_key(known, key->str())),
-                        fmt::format("{} takes {}", known.header(), fmt::join(known.keys, ", ")));
+    for (const auto& [key, value] : in_order(table)) {
+        if (known.has(key->str())) continue;
+
+        auto hint = fmt::format("{} takes {}", known.header(), fmt::join(known.keys, ", "));
+        if (const auto command = command_for(key->str()); !command.empty()) hint += "; " + command;
+        return fail(key->source(), fmt::format("{}.{}", known.section, shown(key->str())),
+                    fmt::format("there is no such key; the nearest is {}", nearest_key(known, key->str())), hint);
+    }
 }
 
 void Reader::File::take_cluster_keys(toml::node& keys) {
@@ -169,7 +181,11 @@ void Reader::File::take_cluster_keys(toml::node& keys) {
             const auto label = shown(section.str()) + "." + shown(key.str());
             if (!is_cluster_wide(label)) return fail(key.source(), label, refusal);
             root.insert(section, toml::table{});
-            root.get_as<toml::table>(section.str())->insert_or_assign(key, std::move(value));
+            auto& table = *root.get_as<toml::table>(section.str());
+            if (section == "sync" && value.value<std::string_view>() == derived_value)
+                table.erase(key);
+            else
+                table.insert_or_assign(key, std::move(value));
         }
     }
 }

@@ -12,15 +12,31 @@ namespace pgcm::failover {
 namespace {
 
 // In the order in which their messages get the space that is left.
-constexpr std::array host_alerts{
-    AlertCode::not_serving,         AlertCode::libraries_differ, AlertCode::server_exited,
-    AlertCode::start_would_fail,    AlertCode::operation_failed, AlertCode::configuration_rejected,
-    AlertCode::replication_refused, AlertCode::check_failed,     AlertCode::certificate_expires,
-    AlertCode::upgrade_unfinished,  AlertCode::hook_vetoed,      AlertCode::pooler_failed,
-    AlertCode::state_unwritable,    AlertCode::guard_missing,    AlertCode::disk_full,
-    AlertCode::binary_replaced,     AlertCode::wal_unarchived,   AlertCode::wal_diverged,
-    AlertCode::virtual_ip_failed,   AlertCode::archive_gap,      AlertCode::backup_failed,
-    AlertCode::restore_unfinished,  AlertCode::hba_restored,     AlertCode::old_data_kept};
+constexpr std::array host_alerts{AlertCode::not_serving,
+                                 AlertCode::libraries_differ,
+                                 AlertCode::not_routed,
+                                 AlertCode::server_exited,
+                                 AlertCode::start_would_fail,
+                                 AlertCode::operation_failed,
+                                 AlertCode::configuration_rejected,
+                                 AlertCode::replication_refused,
+                                 AlertCode::check_failed,
+                                 AlertCode::certificate_expires,
+                                 AlertCode::upgrade_unfinished,
+                                 AlertCode::hook_vetoed,
+                                 AlertCode::pooler_failed,
+                                 AlertCode::state_unwritable,
+                                 AlertCode::guard_missing,
+                                 AlertCode::disk_full,
+                                 AlertCode::binary_replaced,
+                                 AlertCode::wal_unarchived,
+                                 AlertCode::wal_diverged,
+                                 AlertCode::virtual_ip_failed,
+                                 AlertCode::archive_gap,
+                                 AlertCode::backup_failed,
+                                 AlertCode::restore_unfinished,
+                                 AlertCode::hba_restored,
+                                 AlertCode::old_data_kept};
 
 constexpr std::string_view witnesses_key = "no_login", nodes_key = "no_node_login";
 constexpr std::string_view locked_out_key = "locked_out";
@@ -156,7 +172,7 @@ bool is_host_alert(AlertCode code) {
 }
 
 bool is_critical_on_primary(AlertCode code) {
-    return code == AlertCode::not_serving || code == AlertCode::libraries_differ;
+    return code == AlertCode::not_serving || code == AlertCode::libraries_differ || code == AlertCode::not_routed;
 }
 
 Alerts host_alerts_of(const Observation& node, const View& view) {

@@ -76,8 +76,7 @@ Reasons hindrances(const Observation& node, const View& view, const State& state
     if (own != nullptr && own->nofailover) against(Rule::nofailover);
     if (const auto system = cluster_system(view, state.system_identifier); other_system(node, system))
         against(Rule::system_differs, system_facts(*node.system_identifier, *system));
-    if (yields && !is_rebuilt)
-        against(has_other_libraries(node.node, view) ? Rule::libraries_differ : Rule::not_serving);
+    if (yields && !is_rebuilt) reasons.push_back(defect_of(node.node, view));
     if (policy.quorum == Quorum::majority && has_unreadable_wal(node, view))
         against(Rule::replay_stalled, {{"lsn", to_string(*node.replayed)}});
     if (has_no_agent(node, view, state, policy)) against(Rule::agent_missing);

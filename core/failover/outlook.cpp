@@ -10,6 +10,7 @@
 #include "failover/membership/members.hpp"
 #include "failover/promises.hpp"
 #include "failover/service.hpp"
+#include "failover/soundness.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
@@ -50,7 +51,8 @@ bool is_dependable(const Observation& node, const View& view) {
     constexpr std::array harmless{libraries_differ,   configuration_rejected, replication_refused, certificate_expires,
                                   upgrade_unfinished, restore_unfinished,     pooler_failed,       virtual_ip_failed,
                                   disk_full,          binary_replaced,        wal_unarchived,      wal_diverged,
-                                  archive_gap,        backup_failed,          hba_restored,        old_data_kept};
+                                  archive_gap,        backup_failed,          hba_restored,        old_data_kept,
+                                  not_routed};
     const auto is_harmless = [&](const Alert& alert) { return std::ranges::count(harmless, alert.code) > 0; };
     return node.sqlstate.empty() && std::ranges::all_of(host_alerts_of(node, view), is_harmless);
 }
@@ -198,7 +200,7 @@ class LossAnalysis {
     void replace_primary() {
         const auto after = view_after_loss();
         const auto state = state_of_an_agent();
-        const auto& election = outlook_.election.emplace(elect(after, state, policy_));
+        const auto& election = outlook_.election.emplace(elect(after, state, without_unrouted_nodes()));
         outlook_.primary = election.winner;
         if (policy_.mode == FailoverMode::manual)
             return outlook_.reasons.push_back({Rule::manual_mode, election.winner, {}});
@@ -218,6 +220,15 @@ class LossAnalysis {
         outlook_.outage = expected_failover(policy_, state.by_promises, longest_round_trip()) +
                           wait_for_standbys(*view_.find(*election.winner));
         if (state.by_promises) add_delays(primary_);
+    }
+
+    // state_of_an_agent() is that of a later time, when they no longer yield.
+    Policy without_unrouted_nodes() const {
+        auto policy = policy_;
+        for (const auto& node : view_.nodes)
+            if (missing_route(node.node, view_) && yields_to_sound_standby(node, view_, {}, policy_))
+                std::ranges::find(policy.nodes, node.node, &NodePolicy::name)->nofailover = true;
+        return policy;
     }
 
     // A standby may still have the synchronous_standby_names of its time as the primary, or of its source.
@@ -254,6 +265,7 @@ class LossAnalysis {
                     });
         if (policy_.sync_adaptive && !can_record(candidate) && outlook_.reasons.empty())
             outlook_.reasons.push_back({Rule::sync_record_missing, candidate.node, {}});
+        if (const auto reason = missing_route(candidate.node, view_)) outlook_.reasons.push_back(*reason);
         if (!can_act(candidate))
             outlook_.reasons.push_back(
                 {Rule::not_serving, candidate.node, {{"as", "a successor"}, {"message", "see its alerts"}}});

@@ -1,6 +1,7 @@
 #include "failover/soundness.hpp"
 
 #include <algorithm>
+#include "failover/agent_reports.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/repair.hpp"
@@ -23,11 +24,23 @@ bool reports_damage(const NodeName& node, const View& view) {
     return reports_alert(AlertCode::not_serving, node, view);
 }
 
+std::optional<Reason> missing_route(const NodeName& node, const View& view) {
+    for (const auto& alert : host_alerts_of(*view.find(node), view))
+        if (alert.code == AlertCode::not_routed) return Reason{Rule::not_routed, node, alert.facts};
+    return std::nullopt;
+}
+
 // Rewinds and clones would spread the damage of one that would not start.
 bool is_sound(const NodeName& node, const View& view, const Policy& policy) {
     return !has_other_libraries(node, view) && !reports_damage(node, view) && !is_to_be_replaced(node, view) &&
            !reports_alert(AlertCode::start_would_fail, node, view) &&
+           !reports_alert(AlertCode::not_routed, node, view) &&
            word_of(node, view, policy).value_or(Word{}).sick != Sickness::not_serving;
+}
+
+Reason defect_of(const NodeName& node, const View& view) {
+    if (has_other_libraries(node, view)) return {Rule::libraries_differ, node, {}};
+    return missing_route(node, view).value_or(Reason{Rule::not_serving, node, {}});
 }
 
 bool yields_to_sound_standby(const Observation& node, const View& view, const State& state, const Policy& policy) {
@@ -48,7 +61,7 @@ bool needs_forced_switchover(const Observation& target, const Observation& prima
     const auto only_target = [&](auto has_defect) {
         return has_defect(target.node, view) && !has_defect(primary.node, view);
     };
-    return only_target(has_other_libraries) || only_target(reports_damage);
+    return only_target(has_other_libraries) || only_target(reports_damage) || only_target(missing_route);
 }
 
 }  // namespace pgcm::failover

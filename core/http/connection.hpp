@@ -35,6 +35,7 @@ class Connection {
         Peer peer = Peer::remote;
         std::string address;  // by which its connections are counted; empty: they are not
         bool plain = false;   // no TLS here
+        std::string host{};   // its IP address, as text
     };
 
     // At a limit, closes the connection that has been without a request for longest, so that silent clients cannot keep

@@ -4,6 +4,7 @@
 #include <memory>
 #include <mutex>
 
+#include "http/check_log.hpp"
 #include "model/alert.hpp"
 #include "model/decision.hpp"
 #include "model/figures.hpp"
@@ -117,12 +118,15 @@ class Publisher {
     // What came since the last call; beyond 256 of a kind the oldest are gone.
     News take_news();
 
+    CheckLog& checks() { return checks_; }
+
   private:
     mutable std::mutex mutex_;
     std::shared_ptr<const Published> latest_;
     std::function<void()> wake_;
     std::deque<std::shared_ptr<const Published>> turns_;
     std::deque<Step> steps_;
+    CheckLog checks_;
 };
 
 }  // namespace pgcm::http

@@ -68,7 +68,8 @@ Connection::Origin origin_of(const Connection::Socket& socket) {
     const auto address = place.address();
     const auto bytes = [](const auto& all, std::size_t count) { return std::string(all.begin(), all.begin() + count); };
     return {address.is_loopback() ? Peer::loopback : Peer::remote,
-            address.is_v4() ? bytes(address.to_v4().to_bytes(), 4) : bytes(address.to_v6().to_bytes(), 8), false};
+            address.is_v4() ? bytes(address.to_v4().to_bytes(), 4) : bytes(address.to_v6().to_bytes(), 8), false,
+            address.to_string()};
 }
 
 // What clients may call this host, beside localhost and addresses: its own name, and those it listens by.

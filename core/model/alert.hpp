@@ -78,6 +78,7 @@ enum class AlertCode {
     hba_restored,
     old_data_kept,
     change_unfinished,
+    not_routed,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

@@ -105,6 +105,7 @@ enum class Rule {
     remedies_spent,
     replay_stalled,
     libraries_differ,
+    not_routed,
     local_unknown,
     data_directory_missing,
     broken_by_rewind,

@@ -85,6 +85,8 @@ enum class FindingCode {
     start_would_fail,
     certificate_expires,
     server_unit_enabled,
+    // clients
+    not_routed,
 };
 
 // What was found on a server, as facts; preflight/check_messages makes a Finding of it.

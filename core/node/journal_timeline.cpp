@@ -7,16 +7,19 @@
 
 namespace pgcm::node {
 
+History read_history(const std::string& state_dir, std::optional<WallTime> since) {
+    output::HistoryReader reader{since};
+    for (const auto& path : {older_journal_path(state_dir), journal_path(state_dir)}) {
+        std::ifstream file{path, std::ios::binary};
+        for (std::string line; std::getline(file, line);) reader.take(line, !file.eof());
+    }
+    return reader.history();
+}
+
 boost::asio::awaitable<Result<std::string>> packed_timeline(std::string state_dir, std::optional<WallTime> since) {
     const auto read_timeline = [state_dir, since]() -> Result<std::string> {
-        output::HistoryReader reader{since};
-        for (const auto& path : {older_journal_path(state_dir), journal_path(state_dir)}) {
-            std::ifstream file{path, std::ios::binary};
-            for (std::string line; std::getline(file, line);) reader.take(line, !file.eof());
-        }
-
         Fields fields;
-        for (const auto& event : output::timeline_of(reader.history()))
+        for (const auto& event : output::timeline_of(read_history(state_dir, since)))
             fields.insert(fields.end(), {format_time(event.at), event.kind, event.text});
         return pack(fields);
     };

@@ -5,6 +5,9 @@
 
 namespace pgcm::node {
 
+// Of the agent's journal. Blocks.
+History read_history(const std::string& state_dir, std::optional<WallTime> since);
+
 // Reads the journal in a child process.
 boost::asio::awaitable<Result<std::string>> packed_timeline(std::string state_dir, std::optional<WallTime> since);
 std::vector<output::TimelineEvent> unpack_timeline(const Fields& fields, const NodeName& node);

@@ -15,7 +15,7 @@ inline std::string record_privileges_sql() {
 inline std::string privileges_are_outdated_sql() {
     return R"(SELECT coalesce(string_to_array(substring(obj_description('pgcm'::regnamespace, 'pg_namespace'),
         '^pgcm (\d{1,6}\.\d{1,6}\.\d{1,6})$'), '.')::int[], '{}') < string_to_array(')" +
-           std::string{release_version()} + "', '.')::int[]";
+           std::string{release_version()} + "', '.')::int[] OR to_regclass('pgcm.changes') IS NULL";
 }
 
 struct HostServer;

@@ -25,6 +25,11 @@ std::string rotation_password(const std::string& previous_key);
 std::string seal_secrets(const Secrets& next, const std::string& previous_key);
 std::optional<Secrets> unseal_secrets(const std::string& sealed, const std::string& previous_key);
 
+// Before statements that hold verifiers. A commit that a failover loses would turn the passwords back.
+inline constexpr std::string_view secret_session_sql =
+    "SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_error_statement = panic;"
+    " SET log_transaction_sample_rate = 0; SET pg_stat_statements.track = none; SET synchronous_commit = on";
+
 // For a superuser in the database pgcm of the primary. The table and the role exist only between these two.
 Result<std::string> begin_rotation_sql(const Secrets& next, const std::string& previous_key);
 std::string end_rotation_sql();

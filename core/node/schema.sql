@@ -59,6 +59,22 @@ CREATE TABLE IF NOT EXISTS pgcm.backup (
     sealed text NOT NULL
 );
 
+-- The audit trail of `pgcm history`. pgcm's role can add to it, but neither change nor delete a row.
+CREATE TABLE IF NOT EXISTS pgcm.changes (
+    id text,
+    is_final boolean,
+    record text NOT NULL,  -- pgcm.change/1
+    stored_at timestamptz NOT NULL DEFAULT now(),
+    PRIMARY KEY (id, is_final)
+);
+
+-- The hosts of `pgcm config monitor --routes`, which fetch the next password with a role of their own.
+CREATE TABLE IF NOT EXISTS pgcm.hosts (
+    login text PRIMARY KEY,
+    sealed_key text NOT NULL,  -- the host's key, encrypted with the admin key
+    sealed_password text       -- that of pgcm's role, encrypted with the host's key
+);
+
 -- A counter would repeat a version whose commit was lost in a failover.
 CREATE OR REPLACE FUNCTION pgcm.version_after(bigint) RETURNS bigint
 LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
@@ -130,6 +146,8 @@ GRANT SELECT, DELETE ON pgcm.invitation TO pgcm;
 GRANT SELECT, DELETE ON pgcm.client_addresses TO pgcm;
 GRANT EXECUTE ON FUNCTION pgcm.invitation_is_valid(), pgcm.hba_text() TO pgcm;
 REVOKE ALL ON pgcm.hba, pgcm.deferred_settings, pgcm.backup FROM PUBLIC, pgcm;  -- in case of default privileges
+REVOKE ALL ON pgcm.changes, pgcm.hosts FROM PUBLIC, pgcm;
+GRANT SELECT, INSERT (id, is_final, record) ON pgcm.changes TO pgcm;
 GRANT SELECT (version) ON pgcm.hba TO pgcm;
 GRANT SELECT (node, name, version) ON pgcm.deferred_settings TO pgcm;
 

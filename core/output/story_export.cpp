@@ -290,7 +290,7 @@ std::string untold(const JournalRecord& record) {
     if (state.promoted_itself) return "a promotion outside pgcm";
     if (state.locked_out) return "a rejected login";
     if (state.rejoin_source) return "a running rejoin";
-    for (const auto rule : {Rule::not_serving, Rule::replay_stalled, Rule::libraries_differ})
+    for (const auto rule : {Rule::not_serving, Rule::replay_stalled, Rule::libraries_differ, Rule::not_routed})
         if (std::ranges::count(decision.reasons, rule, &Reason::rule) > 0) return "a server that does not work";
     if (state.stream_stalled_since) return "a stalled stream";
     if (state.pause || (view.host && view.host->resumed)) return "a pause";

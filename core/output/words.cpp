@@ -169,6 +169,7 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
      "{node|the local server} stays: a restart or failover cannot help, or was tried within the hour"},
     {Rule::replay_stalled, "{node|the standby} does not replay its WAL[ beyond {lsn}]"},
     {Rule::libraries_differ, "the collations or extensions of {node|the standby} do not match the data"},
+    {Rule::not_routed, "clients could not reach {node|the standby} as the primary[: {message}]"},
     {Rule::local_unknown, "the state of the server of {node|this node} is not known[: {message}]"},
     {Rule::data_directory_missing, "the data directory of {node|this node} is missing or empty"},
     {Rule::broken_by_rewind,
@@ -299,7 +300,7 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::commits_wait,
      "a commit on {node|the primary} waits for a synchronous standby[, for {wait_ms} now][, synchronous_standby_names "
      "is {names:q}][, application names: {applications}]; start those standbys or see their logs, or accept "
-     "unreplicated commits with `pgcm config set sync.strict=false`"},
+     "unreplicated commits with `pgcm config set cluster.durability=relaxed`"},
     {AlertCode::writes_refused,
      "{node|the primary} refuses writes, because its default_transaction_read_only is on; turn it off by ALTER SYSTEM "
      "RESET and pg_reload_conf(), or where the configuration file or the role sets it"},
@@ -454,6 +455,9 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::change_unfinished,
      "a change of the membership was interrupted; repeat that command, or the agent of {node|the primary} completes or "
      "undoes it after 30 s, unless the cluster is paused"},
+    {AlertCode::not_routed,
+     "clients cannot reach {node|a node} as the primary[: {message}]; correct that route, or run `pgcm alter "
+     "{node|NODE} nofailover=true`"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({

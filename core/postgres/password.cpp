@@ -6,7 +6,9 @@
 #include <openssl/rand.h>
 #include <openssl/sha.h>
 
+#include <algorithm>
 #include <array>
+#include <charconv>
 #include <memory>
 #include <span>
 
@@ -37,28 +39,53 @@ std::string to_base64(std::span<const unsigned char> bytes) {
     return {text.begin(), text.begin() + length};
 }
 
+// RFC 5802, section 3. Empty: OpenSSL has refused.
+std::string verifier_with(const std::string& password, std::span<const unsigned char> salt, int iterations) {
+    ScramKey salted{}, client_key{}, stored_key{}, server_key{};
+    const bool computed = PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), salt.data(),
+                                            static_cast<int>(salt.size()), iterations, EVP_sha256(),
+                                            SHA256_DIGEST_LENGTH, salted.data()) == 1 &&
+                          derive_key(salted, "Client Key", client_key) &&
+                          derive_key(salted, "Server Key", server_key) &&
+                          SHA256(client_key.data(), client_key.size(), stored_key.data()) != nullptr;
+    if (!computed) return {};
+    return fmt::format("SCRAM-SHA-256${}:{}${}:{}", iterations, to_base64(salt), to_base64(stored_key),
+                       to_base64(server_key));
+}
+
+// Empty for any other text.
+std::vector<unsigned char> from_base64(const std::string& text) {
+    std::vector<unsigned char> bytes(text.size() + 1);
+    const auto length = EVP_DecodeBlock(bytes.data(), reinterpret_cast<const unsigned char*>(text.data()),
+                                        static_cast<int>(text.size()));
+    bytes.resize(static_cast<std::size_t>(std::max<std::ptrdiff_t>(length - std::ranges::count(text, '='), 0)));
+    return bytes;
+}
+
 }  // namespace
 
 Result<std::string> scram_verifier(const std::string& password) {
     return hash_password(password, "", "scram-sha-256");
 }
 
-// RFC 5802, section 3. Before version 16, libpq has no way to choose the iteration count.
+// Before version 16, libpq has no way to choose the iteration count.
 Result<std::string> scram_verifier_for_random(const std::string& password) {
     constexpr int iterations = 16, salt_length = 16;
     std::array<unsigned char, salt_length> salt{};
-    ScramKey salted{}, client_key{}, stored_key{}, server_key{};
+    auto verifier = RAND_bytes(salt.data(), salt_length) == 1 ? verifier_with(password, salt, iterations) : "";
+    if (verifier.empty()) return scram_verifier(password);  // a FIPS provider refuses so few iterations
+    return verifier;
+}
 
-    const bool computed =
-        RAND_bytes(salt.data(), salt_length) == 1 &&
-        PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), salt.data(), salt_length, iterations,
-                          EVP_sha256(), SHA256_DIGEST_LENGTH, salted.data()) == 1 &&
-        derive_key(salted, "Client Key", client_key) && derive_key(salted, "Server Key", server_key) &&
-        SHA256(client_key.data(), client_key.size(), stored_key.data()) != nullptr;
-    if (!computed) return scram_verifier(password);  // a FIPS provider refuses so few iterations
+bool is_form_of_password(const std::string& stored, const std::string& password, const std::string& role) {
+    if (stored == password || md5_password_hash(password, role) == stored) return true;
 
-    return fmt::format("SCRAM-SHA-256${}:{}${}:{}", iterations, to_base64(salt), to_base64(stored_key),
-                       to_base64(server_key));
+    const auto parts = split(stored, '$');
+    const auto parameters = split(parts.size() == 3 ? parts[1] : "", ':');
+    if (parameters.size() != 2) return false;
+    int iterations = 0;
+    std::from_chars(parameters[0].data(), parameters[0].data() + parameters[0].size(), iterations);
+    return verifier_with(password, from_base64(parameters[1]), iterations) == stored;
 }
 
 Result<std::string> md5_password_hash(const std::string& password, const std::string& role) {

@@ -13,6 +13,9 @@ Result<std::string> scram_verifier(const std::string& password);
 Result<std::string> scram_verifier_for_random(const std::string& password);
 Result<std::string> md5_password_hash(const std::string& password, const std::string& role);
 
+// Whether that verifier, MD5 hash or clear text is one of this password, which must be normalized for SCRAM.
+bool is_form_of_password(const std::string& stored, const std::string& password, const std::string& role);
+
 // The password file that libpq reads for this conninfo, unless a service names another.
 std::string passfile_for(const Conninfo& conninfo);
 // Exists during a rotation, when servers differ in their passwords. A session tries it after a rejected password.

@@ -49,6 +49,7 @@ enum class AdminRequest {
     test_logins,
     test_start,
     timeline,
+    report,
     upgrade,  // an order of operation/orders.hpp, also for backups and restores
     hba_catch_up,
     hba_try,

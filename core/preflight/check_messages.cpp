@@ -165,7 +165,7 @@ constexpr auto messages = std::to_array<Message>({
      "all commits block", correct_sync_names},
     {sync_strict_short, "sync.strict requires {wanted|all} of {standbys|the} standbys",
      "all commits block while one standby is down or rejoining",
-     "add a standby, lower sync.count, or run: pgcm config set sync.strict=false"},
+     "add a standby, lower sync.count, or run: pgcm config set cluster.durability=relaxed"},
     {sync_count_low,
      "with sync.strict and a sync.count of {count|1}, a failover needs {needed|all} of {nodes|the} nodes",
      "the cluster tolerates fewer simultaneous node failures than its size allows",
@@ -223,6 +223,8 @@ constexpr auto messages = std::to_array<Message>({
     {server_unit_enabled, "the systemd unit {unit|of the server} is enabled beside the agent",
      "at boot it starts a former primary before the agent has checked the other nodes",
      "run: sudo systemctl disable {unit:s}"},
+    {not_routed, "a route of the clients does not lead to this node[: {message}]",
+     "their writes fail while it is the primary", "correct that route, or give the node nofailover=true"},
 });
 
 template <std::size_t n>

@@ -15,6 +15,7 @@
 #include "monitor/observer.hpp"
 #include "os/process.hpp"
 #include "preflight/diagnose.hpp"
+#include "preflight/diagnose_routes.hpp"
 #include "preflight/next_start.hpp"
 #include "server/operations.hpp"
 
@@ -59,7 +60,9 @@ class CheckupRun {
             checkup_.servers.emplace_back().node = server.node;
             checkup_.servers.back().replication_test = std::move(test);
         }
-        co_return preflight::diagnose(view, checkup_, config_.policy, config_.server);
+        auto found = preflight::diagnose(view, checkup_, config_.policy, config_.server);
+        diagnose_listeners(config_, checkup_, found);
+        co_return found;
     }
 
     asio::awaitable<CheckResults> check_all(monitor::Observer& observer) {
@@ -81,6 +84,8 @@ class CheckupRun {
             co_await audit_next_start(config_, checkup_.find(*config_.local), *checkup_.host);
         }
         auto found = preflight::diagnose(view, checkup_, config_.policy, config_.server);
+        diagnose_listeners(config_, checkup_, found);
+        diagnose_reported_routes(view, found);
         if (config_.lease.etcd.votes == 0) co_return found;
 
         const auto& etcd = view.witnesses.back();

@@ -114,6 +114,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::hba_restored, {"notice", "For 24 hours."}},
     {AlertCode::old_data_kept, {"warning or notice", ""}},
     {AlertCode::change_unfinished, {"warning or notice", ""}},
+    {AlertCode::not_routed, {"critical or warning", ""}},
     {AlertCode::archive_gap, {"warning", "Until the WAL is in the archive, or a later base backup has ended."}},
     {AlertCode::backup_failed, {"warning", "The repository is away or lacks WAL, or the last backup failed."}},
 };

@@ -16,6 +16,7 @@ DOCS = {f"share/doc/pgcm/docs/{path.name}" for path in (told.ROOT / "docs").iter
 UNITS = {f"lib/systemd/system/{path.name}" for path in (told.ROOT / "packaging/systemd").iterdir()}
 OTHERS = {
     "bin/pgcm",
+    "libexec/pgcm/allow-virtual-ip",
     "libexec/pgcm/check-unit",
     "lib/sysusers.d/pgcm.conf",
     "lib/tmpfiles.d/pgcm.conf",

@@ -15,7 +15,8 @@ class Units(unittest.TestCase):
             copies = []
             for unit in UNITS:
                 copy = pathlib.Path(folder) / unit.name
-                copy.write_text(unit.read_text().replace("/usr/bin/pgcm", told.PGCM))
+                text = unit.read_text().replace("/usr/bin/pgcm", told.PGCM)
+                copy.write_text(text.replace("/usr/libexec/pgcm", str(told.ROOT / "packaging")))
                 copies.append(copy)
             said = told.run("systemd-analyze", "verify", "--man=no", *copies)
         self.assertEqual((said.returncode, said.stdout + said.stderr), (0, ""))
@@ -40,10 +41,10 @@ class Units(unittest.TestCase):
 
         template = settings("pgcm-watch@.service")
         template.remove("Environment=PGCM_CONFIG=/etc/pgcm/%i.toml")
-        self.assertEqual([re.sub(r"(, instance | --instance | |@)%i$", "", line) for line in template],
+        self.assertEqual([re.sub(r"(, instance | --instance | |@)%i", "", line) for line in template],
                          settings("pgcm-watch.service"))
         self.assertEqual([line.split("=")[0] for line in template if "%i" in line],
-                         ["Description", "ExecStart", "ExecStopPost", "StateDirectory", "RuntimeDirectory"])
+                         ["Description", "Wants", "ExecStart", "ExecStopPost", "StateDirectory", "RuntimeDirectory"])
 
     def test_the_server_outlives_the_agent(self):
         for name in ("pgcm-watch.service", "pgcm-watch@.service", "pgcm-check.service"):

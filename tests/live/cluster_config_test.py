@@ -45,6 +45,8 @@ class ClusterConfig(DefaultCluster):
             "set hooks.on_event=true": "cannot be set for the whole cluster",
             "set serve.token=hunter2": "cannot be set for the whole cluster",
             "set node.priority=1": "pgcm alter",
+            "set work_mem=8MB": "pgcm settings work_mem=8MB",
+            "set synchronous_mode=on": "pgcm config set cluster.durability=",
             "unset sync.strict=true": "takes no value",
         }.items():
             with self.subTest(command):
@@ -60,7 +62,7 @@ class ClusterConfig(DefaultCluster):
 
     def test_2_the_advised_command_reaches_a_node_that_was_down(self):
         finding, = self.findings(self.primary)
-        self.assertEqual(finding["remedy"], "pgcm config set sync.strict=true")
+        self.assertEqual(finding["remedy"], "pgcm config set cluster.durability=strict")
         down, postmaster = self.standbys[1], self.primary.postmaster()
         self.cluster.lose_host(down)
         self.assertIn("Every commit will wait", self.config("set", "sync.strict=true", "--table").expect(0).err)

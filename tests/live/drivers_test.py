@@ -149,7 +149,7 @@ class VirtualIp(OnRoutedHosts):
     def test_standby_that_could_not_take_the_address_is_reported(self):
         drop_in = "/etc/systemd/system/pgcm-watch.service.d/virtual-ip.conf"
         restart = "systemctl daemon-reload && systemctl restart pgcm-watch"
-        self.p2.shell(f"mv {drop_in} /root && {restart}").expect(0)
+        self.p2.shell(f"systemctl mask pgcm-virtual-ip@.service && mv {drop_in} /root && {restart}").expect(0)
         self.wait_alert(self.p3, "CAP_NET_ADMIN")
         self.p2.shell(f"mv /root/virtual-ip.conf {drop_in} && {restart}").expect(0)
 

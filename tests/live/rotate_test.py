@@ -82,8 +82,14 @@ class ThreeNodes(Rotation):
         self.rotate(None, "--dry-run")
         self.assertEqual([(node.secrets(), node.leftovers()) for node in self.cluster], 3 * [(self.before, [])])
 
+        intruders = [Session({"host": node.host, "port": node.port, "user": role, "password": self.before[role], **more})
+                     for node in self.cluster
+                     for role, more in (("pgcm", {"dbname": "pgcm"}), ("replicator", {"replication": "true"}))]
         with self.application():
             output = self.rotate(self.standbys[0])
+        for session in intruders:
+            with session:
+                self.assertRaises(psycopg2.Error, session.run, "SHOW port")
         self.assertIn("nobody accepts the previous ones", output.out)
         self.primary.sql("ALTER SYSTEM RESET log_statement")
         self.primary.sql("SELECT pg_reload_conf()")

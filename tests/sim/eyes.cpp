@@ -51,8 +51,10 @@ void Agent::probe(std::size_t target) {
     auto remark = failover::with_failed_logins(failover::with_protocol_version(failover_->remark()), view_, rejecting);
     if (!failover_->failures().empty())
         remark = failover::with_host_alerts(remark, {{AlertCode::operation_failed, Severity::warning, {}, {}}}, view_);
+    // A missing route has the same rules.
+    const auto defect = node_ % 2 == 0 ? AlertCode::not_routed : AlertCode::libraries_differ;
     if (world_.server(node_).has_other_libc)
-        remark = failover::with_host_alerts(remark, {{AlertCode::libraries_differ, Severity::warning, {}, {}}}, view_);
+        remark = failover::with_host_alerts(remark, {{defect, Severity::warning, {}, {}}}, view_);
     call(
         to,
         [this, to, seen, remark](Server& server) {

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <boost/asio/this_coro.hpp>
 
+#include "agent/admin/old_sessions.hpp"
 #include "agent/source_addresses.hpp"
 #include "node/pooler/console.hpp"
+#include "node/pooler/files.hpp"
 #include "postgres/password.hpp"
 #include "postgres/witness_record.hpp"
 
@@ -57,6 +59,7 @@ asio::awaitable<Result<node::Fields>> SecretKeeper::follow() {
     const auto visits = co_await visit_nodes(local->present.admin_key);
     const auto sides = co_await adopt(*local, visits);
     if (!sides) co_return fail(sides.error());
+    if (auto ended = co_await end_old_sessions(*sides, visits); !ended) co_return fail(ended.error());
 
     const auto* primary = only_primary(visits);
     const bool is_stored = primary != nullptr && primary->sealed;
@@ -79,6 +82,12 @@ asio::awaitable<Result<node::Fields>> SecretKeeper::follow() {
         if (auto ended = co_await end_rotation(is_stored, sides->other.has_value()); !ended)
             co_return fail(ended.error());
     co_return stragglers;
+}
+
+std::string SecretKeeper::obstacle() const {
+    if (!is_in_catalog_ || std::ranges::count(primaries_, config_.local) == 0) return {};
+    if (stragglers_.empty()) return "if `pgcm rotate` was interrupted, run it again";
+    return stragglers_.at(0) + " " + stragglers_.at(1);
 }
 
 asio::awaitable<Result<void>> SecretKeeper::prepare() {
@@ -115,7 +124,8 @@ asio::awaitable<Result<SecretKeeper::Sides>> SecretKeeper::adopt(node::LocalSecr
     const auto use = [&rotation, uses_next](const node::SecretFiles& files) { return files.use(*rotation, uses_next); };
     if (auto used = co_await change_files(use); !used) co_return fail(used.error());
 
-    Sides sides{uses_next ? rotation->next : rotation->previous, uses_next ? rotation->previous : rotation->next};
+    Sides sides{uses_next ? rotation->next : rotation->previous, uses_next ? rotation->previous : rotation->next,
+                uses_next};
     if (sides.wanted != local.present) {
         has_new_key_ = true;
         due_at_ = changed_at_ = clock_.now();
@@ -193,6 +203,29 @@ bool SecretKeeper::should_use_next(const node::LocalSecrets& local, const node::
 
 // --- the end
 
+// As soon as the local server accepts only the new passwords, whoever else stays behind.
+asio::awaitable<Result<void>> SecretKeeper::end_old_sessions(Sides sides, const std::vector<Visit>& visits) {
+    const auto local = std::ranges::find(visits, *config_.local, &Visit::node);
+    const bool has_new_password =
+        sides.wants_next && local != visits.end() && local->password == sides.wanted.own_password();
+    if (!has_new_password || sessions_ended_for_ == sides.wanted.admin_key) co_return Result<void>{};
+
+    std::set<std::string> addresses;
+    for (const auto& member : config_.nodes) {
+        auto host = node::client_address(member).host;
+        const auto resolved = co_await observer_.resolver().resolve_all(std::move(host), config_.policy.probe_timeout);
+        if (resolved) addresses.insert(resolved->begin(), resolved->end());
+    }
+
+    node::LocalSuperuser superuser(co_await asio::this_coro::executor, config_, observer_.resolver());
+    const auto ended = co_await superuser.query(end_old_sessions_sql(config_, addresses));
+    if (!ended) co_return fail(ended.error());
+    sessions_ended_for_ = sides.wanted.admin_key;
+    log_.say(node::Level::info, "rotate",
+             "sessions from before the rotation that were ended: " + ended->single().value_or(""));
+    co_return Result<void>{};
+}
+
 asio::awaitable<node::Fields> SecretKeeper::find_stragglers(Sides sides, const std::vector<Visit>& visits,
                                                             bool may_change_witnesses) {
     node::Fields stragglers;
@@ -241,6 +274,8 @@ asio::awaitable<std::string> SecretKeeper::update_witness(config::Witness witnes
     auto sql = "SET synchronous_commit = local; ALTER ROLE CURRENT_USER PASSWORD '" + *verifier + "'";
     const auto changed = co_await session.query(std::move(sql), rotation_login_timeout);
     if (!changed) co_return "keeps the previous password: " + changed.error().message;
+    sql = end_old_witness_sessions_sql;
+    (void)co_await session.query(std::move(sql), rotation_login_timeout);
     log_.say(node::Level::info, "rotate", "changed the password on the witness " + witness.name.str());
     co_return "";
 }
@@ -267,6 +302,7 @@ asio::awaitable<Result<void>> SecretKeeper::end_rotation(bool in_catalog, bool i
         if (auto removed = co_await change_files(end); !removed) co_return removed;
     }
     has_file_ = false;
+    if (in_catalog) is_in_catalog_ = false;
     log_.say(node::Level::info, "rotate", "the rotation is complete");
     co_return Result<void>{};
 }

@@ -29,6 +29,8 @@ class SecretKeeper {
     // Error: this host could not fetch and store the next secrets.
     Task<Result<void>> prepare();
 
+    // Why the rotation is not complete; empty: there is none.
+    std::string obstacle() const;
     // Whether the admin key has changed since the last call.
     bool take_key_change() { return std::exchange(has_new_key_, false); }
 
@@ -43,6 +45,7 @@ class SecretKeeper {
     struct Sides {
         node::Secrets wanted;
         std::optional<node::Secrets> other;
+        bool wants_next = false;
     };
 
     Task<Result<node::LocalSecrets>> read_files();
@@ -59,6 +62,7 @@ class SecretKeeper {
     Task<std::string> update_witness(config::Witness witness, Sides sides, bool may_change);
     Task<std::string> check_pooler(config::Pooler pooler, Sides sides);
     Task<Result<void>> check_witness_is_not_shared(postgres::Session& session, NodeName witness);
+    Task<Result<void>> end_old_sessions(Sides sides, const std::vector<Visit>& visits);
     Task<Result<void>> end_rotation(bool in_catalog, bool in_files);
     bool takes_password_from_file(const postgres::Conninfo& conninfo, std::string_view role) const;
     Result<void> check_conninfos() const;
@@ -73,6 +77,7 @@ class SecretKeeper {
     std::vector<NodeName> primaries_;  // as last seen
     node::Fields stragglers_;          // the same
     std::string last_warning_;
+    std::string sessions_ended_for_;  // the admin key of that rotation
 };
 
 }  // namespace pgcm::agent

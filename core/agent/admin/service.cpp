@@ -10,6 +10,7 @@
 #include "node/cipher.hpp"
 #include "node/journal_timeline.hpp"
 #include "node/reload.hpp"
+#include "node/report.hpp"
 #include "os/files.hpp"
 #include "postgres/protocol.hpp"
 #include "server/data_directory/test_start.hpp"
@@ -173,6 +174,12 @@ asio::awaitable<Result<std::string>> AdminService::execute(node::Fields request)
         case Request::test_logins: co_return co_await test_logins(request);
         case Request::test_start: co_return co_await test_start(request);
         case Request::timeline: co_return co_await node::packed_timeline(config_.state_dir, parse_time(request[0]));
+        case Request::report: {
+            const auto gather = [this, since = parse_time(request[0])]() -> Result<std::string> {
+                return node::pack({node::report_of_node(config_, since)});
+            };
+            co_return co_await node::call_in_child("", gather);
+        }
         case Request::upgrade: co_return co_await workers_->run_upgrade_order(request[0]);
         case Request::rotation_follow: {
             const auto stragglers = co_await secrets_.follow();

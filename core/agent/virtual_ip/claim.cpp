@@ -60,6 +60,12 @@ std::string with_virtual_ip(std::string message, const std::string& address) {
     return with_status_value(std::move(message), virtual_ip_key, address);
 }
 
+std::optional<std::string> virtual_ip_of(const NodeName& node, const View& view) {
+    const auto messages = status_messages(node, view);
+    if (messages.empty()) return std::nullopt;
+    return std::string{status_value(messages.front(), virtual_ip_key)};
+}
+
 std::optional<NodeName> node_without_virtual_ip(const std::string& address, const View& view) {
     const auto has_address = [&](std::string_view message) { return status_value(message, virtual_ip_key) == address; };
     for (const auto& node : view.nodes) {

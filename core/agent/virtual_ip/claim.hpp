@@ -24,6 +24,8 @@ Result<std::optional<unsigned>> interface_for(const IpAddress& address, const st
 
 // The status message with this agent's address.
 std::string with_virtual_ip(std::string message, const std::string& address);
+// Of that node's agent, or an empty string if it has none. Nothing: no server shows the agent.
+std::optional<std::string> virtual_ip_of(const NodeName& node, const View& view);
 // A promotable node whose agent runs with another address, or with none.
 std::optional<NodeName> node_without_virtual_ip(const std::string& address, const View& view);
 

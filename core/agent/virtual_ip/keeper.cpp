@@ -1,4 +1,6 @@
 #include "agent/virtual_ip/keeper.hpp"
+#include "os/files.hpp"
+#include "os/host.hpp"
 
 #include <algorithm>
 
@@ -9,6 +11,12 @@ namespace {
 constexpr std::chrono::seconds address_renewal_period = 1s, address_expiry_delay = 1s;
 // On the other hosts, which only check that they could take the address.
 constexpr std::chrono::seconds address_check_period = 5s;
+
+// pgcm-virtual-ip@.path waits for this file, and restarts the agent with the capabilities.
+void request_address_privileges() {
+    if (const auto directory = environment("RUNTIME_DIRECTORY"))
+        (void)write_unsynced(*directory + "/needs-virtual-ip", "");  // the alert stands if this fails
+}
 
 }  // namespace
 
@@ -57,6 +65,8 @@ std::optional<std::string> VirtualIpKeeper::problem() const {
 }
 
 void VirtualIpKeeper::work() {
+    if (!check_may_assign_addresses()) request_address_privileges();
+
     std::unique_lock lock{mutex_};
     while (!is_stopping_) {
         const auto claim = claim_;

@@ -23,6 +23,8 @@ class VirtualIpKeeper {
     void observe(const View& view);
     // Why the address would not follow the primary.
     std::optional<std::string> problem() const;
+    // Why this host cannot take it.
+    const std::optional<Error>& failure() const { return logged_.failure; }
 
   private:
     // What the thread reports.

@@ -98,6 +98,7 @@ PoolerConsole::Task<PoolerState> PoolerConsole::state() {
         const auto& name = row["name"];
         if (name.starts_with(node_database_prefix)) state.nodes.push_back(address_in(row));
         if (name == kill_marker_database) state.is_killing = row["disabled"] == "1";
+        if (name == managed_database) state.is_managed = true;
         if (name == following_database) state.following = row["database"];
         if (name == staying_database) state.staying = row["database"];
         if (name == route_database) {

@@ -35,6 +35,7 @@ struct PoolerState {
     std::string following, staying;  // see following_database
     bool paused_by_pgcm = false;
     bool is_killing = false;  // an agent has paused databases by KILL, and not yet resumed them
+    bool is_managed = false;  // see managed_database
     bool operator==(const PoolerState&) const = default;
 };
 

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
 #include <cctype>
+#include <sstream>
 
 namespace pgcm::node {
 namespace {
@@ -64,6 +66,34 @@ std::string route_entries(const Address& address, const std::vector<std::string>
     return text + database_entry(route_database, address);
 }
 
+std::vector<Address> promotable_addresses(const config::Config& config) {
+    std::vector<Address> addresses;
+    for (const auto& node : config.nodes)
+        if (!node.is_copy()) addresses.push_back(client_address(node));
+    return addresses;
+}
+
+std::string entries_of_nodes(const std::vector<Address>& addresses) {
+    std::string entries;
+    for (std::size_t i = 0; i < addresses.size(); ++i)
+        entries += database_entry(fmt::format("{}{}", node_database_prefix, i + 1), addresses[i]);
+    return entries;
+}
+
+std::string entry_target(const Address& address) {
+    return fmt::format(" = host={} port={}", address.host, address.port);
+}
+
+// A node's file without the list of the nodes, and with another target.
+std::string redirected_entries(const std::string& file, const Address& from, const Address& to) {
+    std::string text;
+    std::istringstream lines{file};
+    for (std::string line; std::getline(lines, line);)
+        if (!line.starts_with(node_database_prefix) && !line.starts_with(std::string{managed_database} + " "))
+            text += boost::replace_first_copy(line, entry_target(from), entry_target(to)) + "\n";
+    return text;
+}
+
 }  // namespace
 
 bool is_pooler_database_name(std::string_view name) {
@@ -73,7 +103,7 @@ bool is_pooler_database_name(std::string_view name) {
 
 bool is_own_pooler_entry(std::string_view name) {
     return name == route_database || name == following_database || name == staying_database ||
-           name.starts_with(node_database_prefix);
+           name == managed_database || name.starts_with(node_database_prefix);
 }
 
 Address client_address(const config::Node& node) {
@@ -95,19 +125,34 @@ std::string pooler_main_file(const config::Node& initial, const PoolerLayout& la
 }
 
 std::map<std::string, std::string> pooler_route_files(const config::Config& config, const PoolerLayout& layout) {
-    std::vector<Address> addresses;
-    std::string node_entries;
-    for (const auto& node : config.nodes) {
-        if (node.is_copy()) continue;
-        addresses.push_back(client_address(node));
-        node_entries += database_entry(fmt::format("{}{}", node_database_prefix, addresses.size()), addresses.back());
-    }
+    const auto addresses = promotable_addresses(config);
+    const auto node_entries = entries_of_nodes(addresses);
 
     std::map<std::string, std::string> files;
     for (const auto& address : addresses) {
         const auto entries =
             layout.site ? site_route_entries(address, *layout.site) : route_entries(address, layout.databases);
         files[route_file_name(address)] = fmt::format(route_settings, layout.directory, entries + node_entries);
+    }
+    return files;
+}
+
+std::map<std::string, std::string> updated_route_files(const std::map<std::string, std::string>& present,
+                                                       const config::Config& config, const Address& model) {
+    const auto example = present.find(route_file_name(model));
+    if (example == present.end()) return {};
+    const auto addresses = promotable_addresses(config);
+    const auto lists = entries_of_nodes(addresses) + database_entry(managed_database, {"127.0.0.1", 1});
+
+    std::map<std::string, std::string> files;
+    for (const auto& address : addresses) {
+        // The file of a node that has left and come back lacks what the site has changed meanwhile.
+        const auto name = route_file_name(address);
+        const bool is_current =
+            present.contains(name) && example->second.find(entry_target(address) + "\n") != std::string::npos;
+        files[name] = (is_current ? redirected_entries(present.at(name), address, address)
+                                  : redirected_entries(example->second, model, address)) +
+                      lists;
     }
     return files;
 }

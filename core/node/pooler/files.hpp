@@ -16,6 +16,8 @@ inline constexpr std::string_view route_database = "pgcm_primary", node_database
 // were written without reading pgbouncer.ini have neither.
 inline constexpr std::string_view following_database = "pgcm_following", staying_database = "pgcm_staying";
 
+// pgcm-routes runs on the pooler's host, and will write the file of a new node.
+inline constexpr std::string_view managed_database = "pgcm_managed";
 bool is_own_pooler_entry(std::string_view name);
 
 // The address at which clients and poolers reach the node.
@@ -39,5 +41,10 @@ struct PoolerLayout {
 std::string pooler_main_file(const config::Node& initial, const PoolerLayout& layout);
 // By file name. Each includes pgbouncer.ini, and has no section [pgbouncer], which would reset the settings there.
 std::map<std::string, std::string> pooler_route_files(const config::Config& config, const PoolerLayout& layout);
+
+// For pgcm-routes. `present` has the files that the pooler has for the members, by name. Returns those of all
+// promotable nodes, where a new node has the entries of `model`; or none, if that node has no file.
+std::map<std::string, std::string> updated_route_files(const std::map<std::string, std::string>& present,
+                                                       const config::Config& config, const Address& model);
 
 }  // namespace pgcm::node

@@ -115,6 +115,12 @@ std::optional<std::string> PoolerKeeper::problem(milliseconds duration) const {
     return std::nullopt;
 }
 
+std::optional<NodeName> PoolerKeeper::pooler_without_local_file() const {
+    for (const auto& pooler : poolers_)
+        if (pooler.lacks_local_file) return pooler.console.pooler().name;
+    return std::nullopt;
+}
+
 asio::awaitable<void> PoolerKeeper::poll(Tended& pooler) {
     while (!stopped_) {
         pooler.is_due = false;
@@ -146,6 +152,8 @@ PoolerKeeper::Task PoolerKeeper::tend(Tended& pooler) {
     // A pooler without node entries was restarted, and has not been taken over by another primary.
     if (!state || state->nodes.empty()) pooler.agreed = false;
     if (!state) co_return fail(state.error());
+    if (!state->nodes.empty() && config_.local)
+        pooler.lacks_local_file = std::ranges::count(state->nodes, client_address(*config_.find(*config_.local))) == 0;
 
     const bool is_right =
         route_ && state->route == client_address(*config_.find(route_->primary)) && !state->nodes.empty();

@@ -32,6 +32,8 @@ class PoolerKeeper {
     static constexpr milliseconds alert_delay = 3s;
     // Why a pooler could not be controlled for that long.
     std::optional<std::string> problem(milliseconds duration = alert_delay) const;
+    // One that could not be pointed at the local node.
+    std::optional<NodeName> pooler_without_local_file() const;
 
   private:
     struct Tended {
@@ -42,6 +44,7 @@ class PoolerKeeper {
         boost::asio::steady_timer timer;
         boost::asio::cancellation_signal cancel;
         bool is_due = false;
+        bool lacks_local_file = false;
         bool agreed = false;  // it has pointed at the present primary
         std::optional<BootTime> wrong_since, holder_seen_at, failing_since;
         std::string holder_activity, failure;

@@ -73,6 +73,7 @@ class EntryReader {
     }
 
     const std::vector<DatabaseEntry>& entries() const { return entries_; }
+    const std::string& auth_file() const { return auth_file_; }
 
   private:
     Result<void> read_line(const std::string& line, int depth) {
@@ -90,6 +91,9 @@ class EntryReader {
             return read_line(boost::trim_copy(line.substr(end + 1)), depth);
         }
         if (section_.empty()) return fail("expected a section, such as [databases]");
+        if (const auto equals = line.find('=');
+            section_ == "pgbouncer" && boost::trim_copy(line.substr(0, equals)) == "auth_file")
+            auth_file_ = boost::trim_copy(line.substr(equals + 1));
         if (section_ != "databases") return {};
 
         return parse_database_entry(line).map([this](const DatabaseEntry& entry) {
@@ -99,7 +103,7 @@ class EntryReader {
     }
 
     const IncludeReader& read_include_;
-    std::string section_;
+    std::string section_, auth_file_;
     std::vector<DatabaseEntry> entries_;
 };
 
@@ -109,6 +113,12 @@ Result<std::vector<DatabaseEntry>> read_database_entries(std::string_view text, 
                                                          const IncludeReader& read_include) {
     EntryReader reader{read_include};
     return reader.read(text, path, 0).map([&] { return reader.entries(); });
+}
+
+Result<std::string> read_auth_file_path(std::string_view text, const std::string& path,
+                                        const IncludeReader& read_include) {
+    EntryReader reader{read_include};
+    return reader.read(text, path, 0).map([&] { return reader.auth_file(); });
 }
 
 }  // namespace pgcm::node

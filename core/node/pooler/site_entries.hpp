@@ -21,4 +21,8 @@ using IncludeReader = std::function<Result<std::string>(const std::string& path)
 Result<std::vector<DatabaseEntry>> read_database_entries(std::string_view text, const std::string& path,
                                                          const IncludeReader& read_include);
 
+// The setting auth_file; empty if there is none.
+Result<std::string> read_auth_file_path(std::string_view text, const std::string& path,
+                                        const IncludeReader& read_include);
+
 }  // namespace pgcm::node

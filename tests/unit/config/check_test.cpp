@@ -180,9 +180,9 @@ TEST_F(Check, TheCommandForStrictMode) {
         const auto finding = std::ranges::find(found, FindingCode::sync_not_strict, &Finding::code);
         return finding == found.end() ? "" : finding->remedy;
     };
-    EXPECT_EQ(remedy(three_nodes), "pgcm config set sync.strict=true");
+    EXPECT_EQ(remedy(three_nodes), "pgcm config set cluster.durability=strict");
     EXPECT_EQ(remedy(three_nodes + "[sync]\nmode = 'off'\n[failover]\nquorum = 'any'"),
-              "pgcm config set failover.quorum=majority sync.mode=quorum sync.strict=true");
+              "pgcm config set failover.quorum=majority cluster.durability=strict");
     EXPECT_EQ(remedy(three_nodes + "[sync]\nstrict = true"), "");
     EXPECT_EQ(remedy(two_nodes), "");
 }

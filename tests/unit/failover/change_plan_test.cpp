@@ -220,8 +220,8 @@ TEST(MembersChecks, refuse_what_an_agent_could_misread) {
     agents.clear();
     EXPECT_EQ(against_request(request, view), "the agent of a is not connected to the primary");
 
-    EXPECT_EQ(with_protocol_version("rules"), "rules | protocol=3");
-    EXPECT_EQ(with_protocol_version("rules | promises"), "rules | promises protocol=3");
+    EXPECT_EQ(with_protocol_version("rules"), "rules | protocol=4");
+    EXPECT_EQ(with_protocol_version("rules | promises"), "rules | promises protocol=4");
 }
 
 TEST(MembersChecks, count_only_standbys_that_commits_may_wait_for) {

@@ -71,6 +71,14 @@ TEST(Outlook, AWriteBetweenTwoProbesIsNoStalledStream) {
     EXPECT_EQ(cluster.without("c"), "a 0");
 }
 
+TEST(Outlook, CountsOnlyOnASuccessorThatClientsReach) {
+    Cluster cluster;
+    cluster.reports(cluster.b(), "promises alert=not_routed");
+    EXPECT_EQ(cluster.without("a"), "c 850");
+    cluster.reports(cluster.c(), "promises alert=not_routed");
+    EXPECT_EQ(cluster.without("a"), "not_routed b;not_routed c;");
+}
+
 TEST(Outlook, NeedsOnePrimary) {
     Cluster cluster;
     cluster.b().role = Role::primary;

@@ -416,7 +416,8 @@ TEST(Alerts, OfAPrimaryThatDoesNotWorkAreCritical) {
             if (alert.code != AlertCode::failover_impossible) text += std::string{name_of(alert.severity)} + " ";
         return text;
     };
-    for (const auto* items : {"promises sick=not_serving alert=not_serving", "promises alert=libraries_differ"}) {
+    for (const auto* items : {"promises sick=not_serving alert=not_serving", "promises alert=libraries_differ",
+                              "promises alert=not_routed"}) {
         for (const auto* node : {&cluster.a(), &cluster.b()}) cluster.reports(*node, items);
         EXPECT_EQ(severities(), "critical warning ");
     }

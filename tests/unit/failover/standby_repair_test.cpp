@@ -248,8 +248,9 @@ TEST_F(UnsoundCandidate, IsNotElectedWithWalThatItCannotRead) {
 
 TEST_F(UnsoundCandidate, YieldsWhileASoundStandbyCanCatchUp) {
     says("b", "promises");
-    for (const auto& [item, rule] :
-         {std::pair{"alert=libraries_differ", Rule::libraries_differ}, {"sick=not_serving", Rule::not_serving}}) {
+    for (const auto& [item, rule] : {std::pair{"alert=libraries_differ", Rule::libraries_differ},
+                                     {"alert=not_routed", Rule::not_routed},
+                                     {"sick=not_serving", Rule::not_serving}}) {
         const auto status = std::string{"promises misses_primary "} + item;
         says("c", status);
         EXPECT_EQ(election().candidates.at(2).reasons.at(0).rule, rule);
@@ -288,6 +289,13 @@ TEST(SwitchoverTarget, HasMatchingLibrariesUnlessThePrimaryHasNone) {
     cluster.policy.nodes[2].nofailover = false;
     cluster.reports(cluster.a(), "promises alert=libraries_differ");
     EXPECT_EQ(target(), "b");
+}
+
+TEST(SwitchoverTarget, IsReachedByTheClients) {
+    WatchedCluster cluster;
+    cluster.reports(cluster.b(), "promises alert=not_routed why.not_routed=no+file");
+    EXPECT_EQ(switchover_target(cluster.view, {}, cluster.policy), called("c"));
+    EXPECT_EQ(defect_of(called("b"), cluster.view), (Reason{Rule::not_routed, called("b"), {{"message", "no file"}}}));
 }
 
 }  // namespace

@@ -144,6 +144,7 @@ const CheckResults all{
      a,
      {{"file", "/etc/x.crt"}, {"left_ms", std::int64_t{86400000}}}},
     {FindingCode::server_unit_enabled, Severity::warning, a, {{"unit", "postgresql@15-main"}}},
+    {FindingCode::not_routed, Severity::critical, a, {{"message", "pooler b1 has no file for it"}}},
 };
 
 std::vector<Finding> told_all() {
