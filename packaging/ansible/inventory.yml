@@ -18,3 +18,9 @@ pgcm:
       log_lock_waits: true
     pgcm_hba:
       - host shop app 192.0.2.0/24 scram-sha-256
+
+# Optional; give them hosts as above. One host can be in several of these groups.
+pgcm_haproxy:
+pgcm_pgbouncer:
+pgcm_monitor:
+pgcm_witness:

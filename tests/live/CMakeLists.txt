@@ -55,7 +55,7 @@ pgcm_live_test(removal GROUP rejoin NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}
 
 pgcm_live_files(network link_outage networks new_addresses packet_loss slow_network without_promises NEEDS root)
 
-pgcm_live_files(membership admin cluster_config init_durability membership_change recover rotate witness)
+pgcm_live_files(membership admin audit cluster_config init_durability membership_change recover rotate witness)
 pgcm_live_files(membership admin_hosts recover_hosts NEEDS hosts)
 
 # pgcm_planned_test(NAME NEED FILE [CLASS]): in the group that the variable `group` names.
@@ -129,6 +129,7 @@ endfunction()
 pgcm_drivers_test(drivers Drivers Haproxy)
 pgcm_drivers_test(virtual_ip VirtualIp VirtualIpInUpgrade)
 pgcm_drivers_test(long_query LongQuery)
+pgcm_live_files(clients routes NEEDS hosts)
 
 # pgcm_fleets_test(NAME FILE [CLASS...] [NEEDS need...])
 function(pgcm_fleets_test name file)
@@ -158,7 +159,8 @@ pgcm_planned_test(manual_setup hosts manual_setup NewCluster Adoption ByHand)
 pgcm_planned_test(manual_build hosts manual_setup Build)
 set_tests_properties(live_manual_build PROPERTIES RUN_SERIAL TRUE)  # it configures the build directory again
 
-pgcm_live_files(ansible ansible NEEDS hosts)
+pgcm_live_files(ansible ansible production NEEDS hosts)
+set_tests_properties(live_production PROPERTIES TIMEOUT 1800)
 set_tests_properties(live_ansible PROPERTIES TIMEOUT 1500)
 
 set(on_debian13 env PGCM_TEST_DEBIAN=13 ${PGCM_PYTHON} -B)
@@ -241,7 +243,7 @@ pgcm_live_label(quiet unfinished.Unstartable)  # a start counts only if the agen
 pgcm_live_label(uses:previous_release admin_hosts upgrade)
 pgcm_live_label(uses:last_of_0_1 mixed_releases)
 pgcm_live_label(uses:latest_release latest_release released_restore released_upgrade)
-pgcm_live_label(uses:sshd ansible)
+pgcm_live_label(uses:sshd ansible production)
 pgcm_live_label(uses:patroni http from_patroni_two from_patroni_three from_patroni_site debian13_from_patroni)
 # Directories have other sizes in memory than on ext4, and a seed compares sizes.
 pgcm_live_label(disk upgrade_methods upgrade_writes)

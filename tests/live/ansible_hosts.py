@@ -9,7 +9,7 @@ from debian import NETWORK, DebianCluster
 from host_image import SOURCE, extra_package, package
 from processes import Output, run
 
-PLAYBOOK_SECONDS = 300
+PLAYBOOK_SECONDS = 600
 
 # In PATH before the real program. It records the arguments, and the invitation codes that the tests search for.
 RECORDING_PGCM = """#!/bin/sh
@@ -48,11 +48,11 @@ class Play(Output):
 
 
 class AnsibleHosts(DebianCluster):
-    """The example inventory has p1 to p3; p4 is spare. The hosts' only apt repository is /srv/apt."""
+    """The example inventory has p1 to p3; the others are spare. The hosts' only apt repository is /srv/apt."""
 
-    def __init__(self):
+    def __init__(self, nodes=4):
         sshd = extra_package("openssh-server")
-        super().__init__(nodes=4, bare=True)
+        super().__init__(nodes=nodes, bare=True)
         self.shared, self.control = self.base / "shared", self.base / "ansible"
         self.logs, self.earlier_calls = [], 0
 
@@ -97,6 +97,17 @@ class AnsibleHosts(DebianCluster):
         inventory = self.control / "inventory.yml"
         entry = f"    {node.name}:\n      ansible_host: {node.address}\n"
         inventory.write_text(inventory.read_text().replace("  vars:\n", entry + "  vars:\n"))
+
+    def remove_from_inventory(self, node):
+        inventory = self.control / "inventory.yml"
+        inventory.write_text(inventory.read_text().replace(f"    {node.name}:\n      ansible_host: {node.address}\n", ""))
+
+    def add_to_groups(self, node, *groups):
+        """They must be empty."""
+        inventory = self.control / "inventory.yml"
+        for group in groups:
+            entry = f"{group}:\n  hosts:\n    {node.name}:\n      ansible_host: {node.address}\n"
+            inventory.write_text(inventory.read_text().replace(f"{group}:\n", entry))
 
     def calls(self):
         """Those of pgcm and dpkg since the last playbook began, each after the name of its host."""

@@ -26,5 +26,20 @@ pgcm_allow_restart: false
 # All entries of `pgcm hba`, in their order. With null the role leaves them alone.
 pgcm_hba: null
 
+# The names of the nodes that must not be members.
+pgcm_removed_nodes: []
+
+# An unused address of the nodes' subnet; "" removes it. With null the role leaves it alone.
+pgcm_virtual_ip: null
+
+# The options of `pgcm backup setup`: repository, stanza, every, full_every, and as options the text of a pgbackrest.conf.
+pgcm_backup: {}
+
+# The roles that log in through PgBouncer.
+pgcm_pooler_roles: []
+
+# From where a witness admits the nodes, also future ones, as in pg_hba.conf.
+pgcm_witness_network: samenet
+
 # Seconds to wait for a healthy cluster.
 pgcm_health_timeout: 300

@@ -2,9 +2,12 @@
 from __future__ import annotations
 
 import hashlib
+import ipaddress
+import json
 import os
 import re
-from typing import Any, Callable, Iterable, Mapping
+import shlex
+from typing import Any, Callable, Iterable, Mapping, Sequence
 
 Document = Mapping[str, Any]
 
@@ -28,6 +31,28 @@ def is_package_file(value: Any) -> bool:
         return file.read(len(DEB_MAGIC)) == DEB_MAGIC
 
 
+def is_list_of(pattern: str) -> Callable[[Any], bool]:
+    return lambda value: isinstance(value, list) and all(map(matches(pattern), value))
+
+
+def canonical_address(text: str) -> str:
+    """As pgcm shows it; empty for any other text."""
+    try:
+        return str(ipaddress.ip_address(text))
+    except ValueError:
+        return ""
+
+
+BACKUP_FLAGS = ("repository", "stanza", "every", "full_every")
+
+
+def is_backup(value: Any) -> bool:
+    if not isinstance(value, Mapping) or not isinstance(value.get("options", ""), str):
+        return False
+    has_place = not value or "repository" in value or "options" in value
+    return has_place and all(key in BACKUP_FLAGS and matches(r"[^$]+")(value[key]) for key in value if key != "options")
+
+
 # The command module would expand $NAME in an option.
 VARIABLES: dict[str, tuple[Callable[[Any], bool], str]] = {
     "pgcm_group": (matches(".+"), "the name of an inventory group"),
@@ -43,9 +68,16 @@ VARIABLES: dict[str, tuple[Callable[[Any], bool], str]] = {
     "pgcm_settings": (lambda value: isinstance(value, Mapping), "a mapping of names to values"),
     "pgcm_allow_restart": (lambda value: str(value).lower() in ("true", "false", "yes", "no"), "true or false"),
     "pgcm_hba": (lambda value: value is None or isinstance(value, list), "a list of entries, or null"),
+    "pgcm_removed_nodes": (is_list_of(".+"), "a list of node names"),
+    "pgcm_virtual_ip": (lambda value: value in (None, "") or is_line(value) and canonical_address(value) != "",
+                        "null, empty, or an IP address without a prefix length"),
+    "pgcm_backup": (is_backup, "a mapping of texts: repository or options, and optionally stanza, every, full_every"),
+    "pgcm_pooler_roles": (is_list_of('[^"]+'), "a list of role names"),
+    "pgcm_witness_network": (matches(r"samenet|all|[\da-fA-F.:]+/\d+"), "samenet, all, or a network such as 10.0.0.0/24"),
     "pgcm_health_timeout": (lambda value: matches(r"[1-9]\d*")(str(value)), "a positive number of seconds"),
 }
-CLUSTER_WIDE = ("pgcm_group", "pgcm_cluster_name", "pgcm_durability", "pgcm_settings", "pgcm_allow_restart", "pgcm_hba")
+CLUSTER_WIDE = ("pgcm_group", "pgcm_cluster_name", "pgcm_durability", "pgcm_settings", "pgcm_allow_restart", "pgcm_hba",
+                "pgcm_removed_nodes", "pgcm_virtual_ip", "pgcm_backup", "pgcm_pooler_roles", "pgcm_witness_network")
 
 
 def settings_errors(settings: Document) -> Iterable[str]:
@@ -124,10 +156,10 @@ def plan_new_cluster(hosts: Mapping[str, Document], group: list[str]) -> dict[st
         raise Refusal(f"pgcm is configured on {', '.join(configured)}, but no agent is enabled; "
                       "run there: systemctl enable --now pgcm-watch")
     return {"founder": founder, "primary": founder, "operator": founder, "members": [],
-            "joining": [name for name in group if name != founder], "has_all_members": True}
+            "joining": [name for name in group if name != founder], "removing": [], "has_all_members": True}
 
 
-def plan_existing_cluster(hosts: Mapping[str, Document], enabled: list[str]) -> dict[str, Any]:
+def plan_existing_cluster(hosts: Mapping[str, Document], enabled: list[str], removed: Sequence[str]) -> dict[str, Any]:
     for name in enabled:
         if not hosts[name]["status"]:
             raise Refusal(f"pgcm status failed on {name}: {hosts[name]['status_error']}")
@@ -149,18 +181,24 @@ def plan_existing_cluster(hosts: Mapping[str, Document], enabled: list[str]) -> 
     if joining and not primary:
         raise Refusal(f"{', '.join(joining)} cannot join without the host of the primary {primaries[0]}; "
                       "it must be reachable, and not excluded by --limit or serial")
+    for name in hosts:
+        if node_of[name] in removed or (name in joining and name in removed):
+            raise Refusal(f"{name} is in pgcm_removed_nodes, and would join again; take it out of the group")
+
+    copies = [node["node"] for node in hosts[operator]["status"].get("copies", [])]
     return {"founder": "", "primary": primary, "operator": operator, "members": members, "joining": joining,
-            "has_all_members": set(nodes) <= set(node_of.values())}
+            "removing": [node for node in nodes + copies if node in removed],
+            "has_all_members": set(nodes) <= {*node_of.values(), *removed}}
 
 
-def plan(hosts: Mapping[str, Document], group: list[str]) -> dict[str, Any]:
+def plan(hosts: Mapping[str, Document], group: list[str], removed: Sequence[str] = ()) -> dict[str, Any]:
     """What to do on which inventory host, or a refusal. `hosts` has the state of those that answered.
 
     The founder runs `pgcm init`, and the operator runs the commands that change all nodes.
     """
     enabled = [name for name, host in hosts.items() if host["configured"] and host["enabled"]]
     try:
-        planned = plan_existing_cluster(hosts, enabled) if enabled else plan_new_cluster(hosts, group)
+        planned = plan_existing_cluster(hosts, enabled, removed) if enabled else plan_new_cluster(hosts, group)
     except Refusal as refusal:
         return {"refusal": str(refusal)}
 
@@ -173,9 +211,58 @@ def plan(hosts: Mapping[str, Document], group: list[str]) -> dict[str, Any]:
 
     changes = {"start the agent": planned["stopped"], "install pgcm": planned["installing"],
                "create the cluster": [planned["founder"]], "join the cluster": planned["joining"],
-               "update pgcm": planned["updating"]}
+               "update pgcm": planned["updating"],
+               **{f"remove the node {node}": [planned["operator"]] for node in planned["removing"]}}
     planned["changes"] = {name: [change for change, names in changes.items() if name in names] for name in hosts}
     return {**planned, "refusal": ""}
+
+
+def route_alerts(status_json: str) -> list[str]:
+    """The texts of the warnings, if all of them are about a proxy that lacks a node."""
+    alerts = [alert for alert in json.loads(status_json or "{}").get("alerts", []) if alert["severity"] != "notice"]
+    codes = {alert["code"] for alert in alerts} - {"failover_impossible"}
+    return [alert["text"] for alert in alerts] if codes and codes <= {"not_routed", "pooler_failed"} else []
+
+
+# --- other hosts and backups
+
+
+def host_of(member: Document) -> str:
+    found = re.search(r"\bhost(?:addr)?='?([^\s',]+)", member["conninfo"])
+    return found.group(1) if found else ""
+
+
+def local_host(configuration: Document) -> str:
+    return next(host_of(node) for node in configuration["nodes"] if node["name"] == configuration["cluster"]["local"])
+
+
+def on_host(members: Iterable[Document], name: str, address: str) -> list[Document]:
+    """The witnesses or poolers of that inventory host, also if somebody has added them under another name."""
+    return [member for member in members if member["name"] == name or host_of(member) in (name, address)]
+
+
+def sql_literal(text: str) -> str:
+    return "E'{}'".format(text.replace("\\", "\\\\").replace("'", "''"))
+
+
+def backup_command(backup: Document, options_file: str) -> list[str]:
+    flags = {"--" + key.replace("_", "-"): backup.get(key) for key in BACKUP_FLAGS}
+    flags["--options"] = options_file if "options" in backup else ""
+    return ["pgcm", "backup", "setup", "--yes", "--json", *options(flags)]
+
+
+def backups_need_restart(status: Document) -> bool:
+    running = [node for node in status["nodes"] if node["reach"] == "accepting"]
+    return any(node.get("restart_pending") or not node.get("archives") for node in running)
+
+
+def last_backup_command(changes: Iterable[Document]) -> list[str]:
+    """The last one that has changed the settings; empty if it did not succeed."""
+    last: list[str] = []
+    for change in changes:
+        if re.search(r" backup .*\b(setup|off)\b", change["command"]):
+            last = shlex.split(change["command"]) if change["result"] == "done" else []
+    return last
 
 
 # --- settings
@@ -232,11 +319,17 @@ def single_spaced(entry: str) -> str:
     return re.sub(r'("[^"]*")|[ \t]+', lambda match: match.group(1) or " ", entry).strip(" ")
 
 
+def is_monitor_entry(entry: str) -> bool:
+    """As `pgcm config monitor --address` writes it."""
+    return matches(r'host(ssl)? (pgcm|"[^"]+"(,pgcm)?) pgcm(,pgcm_host_\w+)? \S+ scram-sha-256')(entry)
+
+
 def hba_edits(entries: list[str], listed: Document, primary_node: str) -> list[list[str]]:
     """The arguments of each `pgcm hba` command. Removals come last, so a client whose entry changes keeps access."""
     wanted = [single_spaced(entry) for entry in entries]
     lines = next(node["entries"] for node in listed["nodes"] if node["name"] == primary_node)
     current = [line["entry"] for line in lines if line["source"] == "cluster"]
+    monitors = [entry for entry in current if is_monitor_entry(entry) and entry not in wanted]
 
     edits = []
     for index, entry in enumerate(wanted):
@@ -245,12 +338,18 @@ def hba_edits(entries: list[str], listed: Document, primary_node: str) -> list[l
         # Directly after its predecessor, where the fewest obsolete entries can hide it.
         current = [other for other in current if other != entry]
         place = current.index(wanted[index - 1]) + 1 if index else 0
+        while place < len(current) and current[place] in monitors:
+            place += 1
         current.insert(place, entry)
         edits.append(["add", "--yes", f"--position={place + 1}", entry])
-    return edits + [["remove", "--yes", entry] for entry in current if entry not in wanted]
+    return edits + [["remove", "--yes", entry] for entry in current if entry not in wanted + monitors]
 
 
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {"pgcm_variable_errors": variable_errors, "pgcm_options": options, "pgcm_sha1": sha1, "pgcm_plan": plan,
-                "pgcm_settings_arguments": settings_arguments, "pgcm_hba_edits": hba_edits}
+                "pgcm_settings_arguments": settings_arguments, "pgcm_hba_edits": hba_edits,
+                "pgcm_canonical_address": canonical_address, "pgcm_route_alerts": route_alerts,
+                "pgcm_local_host": local_host, "pgcm_on_host": on_host, "pgcm_sql_literal": sql_literal,
+                "pgcm_backup_command": backup_command, "pgcm_last_backup_command": last_backup_command,
+                "pgcm_backups_need_restart": backups_need_restart}

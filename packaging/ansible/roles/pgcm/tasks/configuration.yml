@@ -8,9 +8,10 @@
   check_mode: false
   changed_when: false
 
-- name: Keep the server's paths and the database name
+- name: Keep the keys that the role needs
   ansible.builtin.set_fact:
     _pgcm_configuration:
       data_dir: "{{ (_pgcm_shown.stdout | from_json).postgres.data_dir }}"
       bin_dir: "{{ (_pgcm_shown.stdout | from_json).postgres.bin_dir }}"
       dbname: "{{ (_pgcm_shown.stdout | from_json).cluster.dbname }}"
+      virtual_ip: "{{ (_pgcm_shown.stdout | from_json).network.virtual_ip | default('', true) }}"

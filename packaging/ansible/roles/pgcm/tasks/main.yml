@@ -20,9 +20,18 @@
     - name: Find the cluster, and plan the changes
       ansible.builtin.import_tasks: inspect.yml
 
+    # A new node needs it for the restore_command that it copies.
+    - name: Install pgBackRest
+      ansible.builtin.include_tasks: dependency.yml
+      vars:
+        _pgcm_dependency: pgbackrest
+      when: pgcm_backup | length > 0
+
     - name: Start the agents and add the nodes
       ansible.builtin.include_tasks: nodes.yml
-      when: not ansible_check_mode and (_pgcm_plan.stopped or _pgcm_plan.founder or _pgcm_plan.joining)
+      when:
+        - not ansible_check_mode
+        - _pgcm_plan.stopped or _pgcm_plan.founder or _pgcm_plan.joining or _pgcm_plan.removing
 
     - name: Update one host at a time
       ansible.builtin.include_tasks: update.yml
@@ -40,3 +49,11 @@
         - name: Apply the entries of pg_hba.conf
           ansible.builtin.import_tasks: hba.yml
           when: pgcm_hba is not none and inventory_hostname == _pgcm_plan.operator
+
+        - name: Set up the backups
+          ansible.builtin.include_tasks: backup.yml
+          when: pgcm_backup | length > 0 and inventory_hostname == _pgcm_plan.operator
+
+        - name: Apply the virtual IP address
+          ansible.builtin.include_tasks: virtual_ip.yml
+          when: pgcm_virtual_ip is not none and inventory_hostname == _pgcm_plan.operator

@@ -48,9 +48,29 @@
       loop_control:
         loop_var: _pgcm_turn
 
-    # With a member down the cluster stays degraded, and the new host may be its replacement.
-    - name: Wait for a healthy cluster
+    # After the joins, so that a replacement keeps the number of standbys up.
+    - name: Remove the nodes
       ansible.builtin.command:
-        argv: "{{ _pgcm_wait_for_health }}"
+        argv: "{{ _pgcm_with_stdin_arguments + ['remove', '--yes', '--table', '--'] }}"
+        stdin: "{{ item }}"
+      loop: "{{ _pgcm_plan.removing }}"
+      when: inventory_hostname == _pgcm_plan.operator
+      changed_when: true
+
+    # With a member down the cluster stays degraded, and the new host may be its replacement.
+    - name: Wait until the cluster is healthy
+      ansible.builtin.command:
+        argv: [pgcm, status, --wait, --json, --timeout=5s]
+      register: _pgcm_health
+      until: _pgcm_health.rc == 0 or _pgcm_health.stdout | pgcm_route_alerts
+      retries: "{{ pgcm_health_timeout | int // 6 + 1 }}"
+      delay: 1
       when: inventory_hostname == _pgcm_plan.operator and _pgcm_plan.has_all_members
       changed_when: false
+      failed_when: _pgcm_health.rc != 0 and not _pgcm_health.stdout | pgcm_route_alerts
+
+    # The next play may be about to set that proxy up.
+    - name: Report the routes that lack a new node
+      ansible.builtin.debug:
+        msg: "{{ _pgcm_health.stdout | pgcm_route_alerts }}"
+      when: _pgcm_health.rc | default(0) != 0

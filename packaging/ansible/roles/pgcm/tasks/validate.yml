@@ -4,6 +4,7 @@
     _pgcm_variables: "{{ dict(_pgcm_names | zip(query('ansible.builtin.vars', *_pgcm_names))) }}"
   vars:
     _pgcm_names: "{{ query('ansible.builtin.varnames', '^pgcm_') }}"
+  no_log: "{{ pgcm_backup is mapping and 'options' in pgcm_backup }}"
 
 - name: Refuse invalid variables
   ansible.builtin.fail:

@@ -20,3 +20,7 @@ _pgcm_with_stdin_arguments: [xargs, '--delimiter=\n', --exit, pgcm]
 _pgcm_node_options: >-
   {{ {'--name': pgcm_node_name, '--address': pgcm_address, '--pgdata': pgcm_data_dir} | pgcm_options }}
 _pgcm_wait_for_health: [pgcm, status, --wait, --table, "--timeout={{ pgcm_health_timeout }}s"]
+_pgcm_dry_run: "{{ ['--dry-run'] if ansible_check_mode else [] }}"
+
+_pgcm_as_postgres: [runuser, --user=postgres, --]
+_pgcm_psql_options: [--no-psqlrc, --no-align, --tuples-only, --quiet, --set=ON_ERROR_STOP=1]
