@@ -1,9 +1,11 @@
 #!/usr/bin/python3
-"""examples/hooks/pgbouncer and examples/hooks/address, run by real agents. The address needs root."""
+"""The examples pgbouncer, address and floating-ip, run by real agents. The address needs root."""
+import http.server
 import json
 import os
 import shutil
 import subprocess
+import threading
 
 import psycopg2
 
@@ -112,6 +114,46 @@ class Address(Hooked):
             until("the client's cache", lambda: ip(outside, "neighbour", "show", self.address)[0].get("lladdr") == mac)
 
         self.change_primaries(self.install(HOOKS / "address", f"{self.address}/24", "eth0"), check)
+
+
+class CloudApi(http.server.BaseHTTPRequestHandler):
+    """Has the floating IP address 7. It refuses every second assignment, as while another one is running."""
+    holder, assignments = None, 0
+
+    def answer(self, status, path):
+        is_valid = self.path == path and self.headers["Authorization"] == "Bearer of-the-site"
+        self.send_response(status if is_valid else 404)
+        self.end_headers()
+        return is_valid and status < 400
+
+    def do_GET(self):
+        if self.answer(200, "/floating_ips/7"):
+            self.wfile.write(json.dumps({"floating_ip": {"server": CloudApi.holder}}).encode())
+
+    def do_POST(self):
+        server = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["server"]
+        CloudApi.assignments += 1
+        if self.answer(423 if CloudApi.assignments % 2 else 201, "/floating_ips/7/actions/assign"):
+            CloudApi.holder = server
+
+    def log_message(self, *_):
+        pass
+
+
+class FloatingIp(Hooked):
+    options = PgBouncer.options
+
+    def test_the_cloud_assigns_it_to_the_primary(self):
+        api = http.server.ThreadingHTTPServer(("127.0.0.1", 0), CloudApi)
+        threading.Thread(target=api.serve_forever, daemon=True).start()
+        self.addCleanup(api.server_close)
+        self.addCleanup(api.shutdown)
+        token = self.cluster.base / "token"
+        token.write_text("of-the-site\n")
+
+        first = self.install(f"HCLOUD_ENDPOINT=http://127.0.0.1:{api.server_port}", "no_proxy=127.0.0.1", "sh", "-c",
+                             f"exec {HOOKS}/floating-ip {token} 7 $(echo $0 | tr -d p)", "{node}")
+        self.change_primaries(first, lambda primary: until("the address moves", lambda: f"p{CloudApi.holder}" == primary.name))
 
 
 if __name__ == "__main__":
