@@ -56,9 +56,7 @@ class Procedures(Scenario):
             until(lambda: f"a reload of {node.name}\n{node.log()}", lambda: reloads() > before)
 
     def enable_strict_mode(self, primary):
-        quorum, strict = blocks("docs/getting-started.md", "Enable strict mode")
-        self.enter(primary, quorum)
-        until("quorum commit", lambda: primary.value("SELECT bool_and(sync_state = 'quorum') FROM pg_stat_replication"))
+        (strict,) = blocks("docs/getting-started.md", "Enable strict mode")
         self.enter(primary, strict)
         self.assertIn("acknowledged commit is", self.status(primary)["guarantee"]["text"])
 

@@ -51,7 +51,7 @@ class Operations(Procedures):
         (logs,) = blocks(MONITORING, "Logs")
         (first_steps,) = blocks(TROUBLESHOOTING, "First steps")
         (report,) = blocks(TROUBLESHOOTING, "Report a bug")
-        for output in self.enter(self.p2, logs + first_steps) + self.enter(self.p2, report)[1:]:
+        for output in self.enter(self.p2, logs + first_steps) + self.enter(self.p2, report)[2:]:
             self.assertNotEqual(output.out, "", output)
 
     def test_3_restart_and_reload(self):

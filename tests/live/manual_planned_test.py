@@ -134,10 +134,7 @@ class ClientsAndPlannedWork(Procedures):
 
     def test_2_virtual_ip_follows_a_switchover(self):
         enable, (connect,) = blocks(CLIENTS, "Virtual IP address")
-        for node in self.cluster:
-            self.set_keys(node, CLIENTS, "Virtual IP address")
-            self.enter(node, enable)
-        self.wait_healthy()
+        self.enter(self.p2, enable)
         self.assertEqual(self.enter(self.p3, [connect])[0].out.split()[2], "f")
 
         self.switch_over()
