@@ -81,7 +81,7 @@ class LoadBalancer(Routes):
         self.assertEqual(self.proxy.read(HAPROXY), SITE_FILE)
         marked = SITE_FILE.replace("listen writers\n", "listen writers\n\t# pgcm: primary of main\n")
         self.proxy.put(HAPROXY, marked + "\tan unfinished edit\n")
-        self.wait_log("systemctl failed")
+        self.wait_log("haproxy.cfg: systemctl ended with status 1")
         until("the file is restored", lambda: self.proxy.read(HAPROXY) == marked + "\tan unfinished edit\n")
 
         self.proxy.put(HAPROXY, marked)

@@ -35,6 +35,7 @@
       ansible.builtin.copy:
         content: "{{ _pgcm_printed.stdout }}\n"
         dest: "{{ _pgcm_proxy_file }}"
+      diff: false  # it would be the package's whole example, with its sample passwords
 
     - name: Remember the new proxy
       ansible.builtin.set_fact:
