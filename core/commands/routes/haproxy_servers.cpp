@@ -49,6 +49,21 @@ std::optional<ServerLine> parse_server_line(const std::string& line) {
         .options = {words.begin() + 3, words.end()}};
 }
 
+// So that it gets no clients, or only if all others are down.
+bool is_set_aside(const std::string& keyword, const std::string& option) {
+    return option == "backup" || option == "disabled" || (keyword == "weight" && option == "0");
+}
+
+// The last one in normal service, if there is one.
+const ServerLine& example_among(const std::vector<ServerLine>& servers) {
+    const auto found = std::find_if(servers.rbegin(), servers.rend(), [](const ServerLine& server) {
+        std::string keyword;
+        return std::ranges::none_of(
+            server.options, [&](const auto& option) { return is_set_aside(std::exchange(keyword, option), option); });
+    });
+    return found == servers.rend() ? servers.back() : *found;
+}
+
 // Without the options that single out the example, and with the new server's name and host in place of its.
 std::string server_line_like(const ServerLine& example, const std::string& name, Address address) {
     // The site may send its clients to a pooler on each node.
@@ -59,7 +74,8 @@ std::string server_line_like(const ServerLine& example, const std::string& name,
     std::string previous;
     for (auto option : example.options) {
         const auto keyword = std::exchange(previous, option);
-        if (option == "id" || keyword == "id" || option == "backup" || option == "disabled") continue;
+        if (option == "id" || keyword == "id" || option == "weight" || is_set_aside(keyword, option)) continue;
+        if (keyword == "weight") line += " weight";
         if (option == example.address.host || keyword == "addr" || keyword == "verifyhost") option = address.host;
         if (keyword == "cookie" || keyword == "track") option = option.substr(0, option.find('/') + 1) + name;
         line += " " + option;
@@ -120,7 +136,7 @@ class ServerEditor {
 
         HaproxyLines lines;
         for (const auto& member : config_.nodes) {
-            const bool is_wanted = pool == HaproxyPool::standbys || !member.is_copy();
+            const bool is_wanted = pool == HaproxyPool::standbys || member.can_lead();
             if (!is_wanted || std::ranges::count(servers, &member, &ServerLine::node) > 0) continue;
 
             // It may be one of the servers that seem to be no member.
@@ -128,7 +144,7 @@ class ServerEditor {
             if (resolve_(address.host).empty())
                 return fail(fmt::format("the host {} of {} does not resolve here", address.host, member.name.str()));
             names.push_back(haproxy_name(member.name.str(), names));
-            lines.push_back(server_line_like(servers.back(), names.back(), address));
+            lines.push_back(server_line_like(example_among(servers), names.back(), address));
         }
         return lines;
     }

@@ -41,6 +41,13 @@ TEST_F(ProxyFiles, OfHaproxyKeepTheSitesLinesAndOptions) {
               first + " server p2 p2:6432 check addr p2 port 8008\n" + others);
 }
 
+TEST_F(ProxyFiles, OfHaproxyGiveClientsToANewServer) {
+    const auto drained = head + " server p1 p1:5432 weight 50 check\n server p2 p2:5432 weight 0 check\n";
+    EXPECT_EQ(servers(drained, three), drained + " server p3 p3:5432 weight 50 check\n");
+    const auto only = head + " server p1 p1:5432 weight 0 check\n";
+    EXPECT_EQ(servers(only, two), only + " server p2 p2:5432 check\n");
+}
+
 TEST_F(ProxyFiles, OfHaproxyStayInDoubt) {
     EXPECT_EQ(servers(head + " server p1 10.1.1.1:5432\n", two), "no server of `backend b` is a node of this cluster");
     two.nodes[1].conninfo.set("host", "unknown");
