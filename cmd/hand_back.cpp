@@ -19,12 +19,19 @@ std::vector<std::string> slot_copies_of(const config::Config& config) {
     return slots;
 }
 
+std::optional<HealthCheckers> local_checkers(const config::Config& config) {
+    const auto view = operation::BlockingCluster{config}.probe();
+    const auto* local = view.find(*config.local);
+    if (local != nullptr && local->reach != Reach::accepting) return std::nullopt;
+    return health_checkers_of(*config.local, view);
+}
+
 Result<int> hand_back(bool force, const ChangeOptions& flags, const Options& options) {
     const auto config = options.configuration(true);
     if (!config) return fail(config.error());
 
     use_server_passwords(*config);
-    const auto checkers = health_checkers_of(*config->local, operation::BlockingCluster{*config}.probe());
+    const auto checkers = local_checkers(*config);
 
     const auto agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
     const auto slot_copies = [&] { return slot_copies_of(*config); };

@@ -119,12 +119,16 @@ class HandBack {
             routes.push_back(
                 server::step_of(std::move(name), "keep " + route, StepState::skipped, route + " " + effect));
         };
-        if (const auto& address = config_.network.virtual_ip; !address.empty())
+        if (const auto address = config_.local_virtual_ip(); !address.empty())
             add("virtual_ip", "the virtual IP address " + address, "expires when the primary's agent stops");
         // Patroni answers the same checks.
-        for (const auto& checker : under_patroni_ ? HealthCheckers{} : request_.checkers)
+        const auto checkers = under_patroni_ ? HealthCheckers{} : request_.checkers;
+        for (const auto& checker : checkers.value_or(HealthCheckers{}))
             add("load_balancer", "HAProxy or another load balancer at " + checker.address,
                 "drops this server, because its health check ends");
+        // An interrupted hand-back has removed both the lock and the login.
+        if (!checkers && exists(request_.lock_file).value_or(true))
+            add("load_balancer", "any load balancer", "drops this server; pgcm cannot log in to see if there is one");
         for (const auto& pooler : config_.poolers)
             add("pooler", "the PgBouncer " + pooler.name.str(),
                 "returns to the host in its pgbouncer.ini at its next start, which may be a standby");

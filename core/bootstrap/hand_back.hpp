@@ -12,8 +12,9 @@ struct HandBackRequest {
     bool dry_run = false;
     commands::Progress progress{};  // may be empty
     commands::Agree agree{};        // may be empty
-    HealthCheckers checkers{};      // of the local agent
-    bool force = false;             // although the clients' routes end
+    // Those of the local agent; empty if pgcm could not log in to ask.
+    std::optional<HealthCheckers> checkers{};
+    bool force = false;  // although the clients' routes end
 };
 
 // Needs root and a local node. The first host also turns off the cluster's lease and failover. Can be repeated after an

@@ -42,8 +42,10 @@ class Routes(Procedures):
 
     def wait_unrouted(self, node, cause):
         def texts():
-            return {alert["node"]: alert["text"] for alert in self.status(self.p2)["alerts"] if alert["code"] == "not_routed"}
-        until(lambda: f"{cause}: {texts()}", lambda: list(found := texts()) == [node.name] and cause in found[node.name])
+            alerts = self.status(self.p2)["alerts"]
+            return {alert["node"]: alert["text"] for alert in alerts if alert["code"] == "not_routed"}
+        until(lambda: f"{cause}: {texts()}",
+              lambda: list(found := texts()) == [node.name] and cause in found[node.name])
 
         findings = self.p2.shell("sudo pgcm config check --json").expect(2).json["findings"]
         self.assertIn(("not_routed", node.name), [(finding["code"], finding["node"]) for finding in findings])
@@ -51,7 +53,8 @@ class Routes(Procedures):
 
     def wait_writable(self, host, port):
         write = f"PGPASSWORD={APP_PASSWORD} psql 'host={host} port={port} user={APP} dbname=postgres connect_timeout=2'"
-        until(f"a write through {host}", lambda: self.proxy.shell(write + " -c 'INSERT INTO orders VALUES (0, 0)'").code == 0)
+        until(f"a write through {host}",
+              lambda: self.proxy.shell(write + " -c 'INSERT INTO orders VALUES (0, 0)'").code == 0)
 
 
 class LoadBalancer(Routes):
@@ -94,6 +97,8 @@ class LoadBalancer(Routes):
         self.follow_rotations()
         refusal = self.refusal("hand-back --yes", node=self.p3)
         self.assertRegex(refusal, f"load balancer at {POOLER_ADDRESS}.*PgBouncer b1")
+        locked_out = self.p3.shell("sudo PGPASSWORD=wrong pgcm hand-back --dry-run").expect(5)
+        self.assertIn("any load balancer", locked_out.err)
         self.wait_writable(POOLER_ADDRESS, 5000)
 
     def follow_rotations(self):
@@ -110,7 +115,8 @@ class LoadBalancer(Routes):
         self.assertIn("b1 has the previous password", self.pgcm("rotate --yes").out)
         self.assertTrue(self.proxy.shell("pgcm status --json").expect(4).json["login_failed"])
         verifier = self.p3.value("SELECT rolpassword FROM pg_authid WHERE rolname = 'pgcm'")
-        self.proxy.shell("cat >/etc/pgbouncer/userlist.txt && systemctl reload pgbouncer", stdin=f'"pgcm" "{verifier}"\n').expect(0)
+        self.proxy.shell("cat >/etc/pgbouncer/userlist.txt && systemctl reload pgbouncer",
+                         stdin=f'"pgcm" "{verifier}"\n').expect(0)
         until("the rotation ends", lambda: not (self.p3.state / "rotation.json").exists())
 
 
@@ -120,7 +126,8 @@ class VirtualAddress(Routes):
         self.assertIn("has a subnet", self.refusal("config set network.virtual_ip=192.0.2.9"))
 
         self.p3.shell("systemctl mask pgcm-virtual-ip@.service").expect(0)
-        self.assertRegex(self.refusal(f"config set network.virtual_ip={VIRTUAL_IP} --timeout 20s", 1), "p3.*CAP_NET_ADMIN")
+        self.assertRegex(self.refusal(f"config set network.virtual_ip={VIRTUAL_IP} --timeout 20s", 1),
+                         "p3.*CAP_NET_ADMIN")
         self.wait_writable(VIRTUAL_IP, 5432)
         self.wait_unrouted(self.p3, "CAP_NET_ADMIN")
         self.p3.shell("systemctl unmask pgcm-virtual-ip@.service && systemctl restart pgcm-watch").expect(0)
