@@ -152,7 +152,8 @@ asio::awaitable<ReplicationTest> try_replication(Conninfo conninfo, postgres::Re
                                                  milliseconds timeout) {
     ReplicationTest replication_test;
     replication_test.user = conninfo.get("user").value_or("");
-    conninfo.set("replication", "true").set("application_name", "pgcm/check");
+    // A walreceiver looks up its password under that database.
+    conninfo.set("replication", "true").set("dbname", "replication").set("application_name", "pgcm/check");
     Session session(co_await asio::this_coro::executor, resolver);
     const auto opened = co_await session.connect(std::move(conninfo), timeout);
     if (!opened) {

@@ -28,7 +28,7 @@ Conninfo as_walreceiver(const Site& site, Conninfo conninfo) {
     const auto& run_as = site.server.settings().run_as;
     if (const auto user = account_of(run_as); user && *user && !conninfo.get("password"))
         conninfo.set_default("passfile", (*user)->home + "/.pgpass");
-    return conninfo.set("replication", "true").set("application_name", "pgcm");
+    return conninfo.set("replication", "true").set("dbname", "replication").set("application_name", "pgcm");
 }
 
 // What a standby received is known by pg_last_wal_receive_lsn(), but for the time after a start: then all of its WAL is

@@ -82,7 +82,8 @@ class ThreeNodes(Rotation):
         self.rotate(None, "--dry-run")
         self.assertEqual([(node.secrets(), node.leftovers()) for node in self.cluster], 3 * [(self.before, [])])
 
-        intruders = [Session({"host": node.host, "port": node.port, "user": role, "password": self.before[role], **more})
+        intruders = [Session({"host": node.host, "port": node.port, "user": role, "password": self.before[role],
+                              **more})
                      for node in self.cluster
                      for role, more in (("pgcm", {"dbname": "pgcm"}), ("replicator", {"replication": "true"}))]
         with self.application():
@@ -102,6 +103,13 @@ class ThreeNodes(Rotation):
         printed = output.out + output.err + server_log + "".join(node.log() for node in self.cluster)
         self.assertEqual([name for name, secret in after.items() if secret in printed], [])
         self.cluster.pgcm(self.standbys[1], "settings", "work_mem=5MB", "--yes", seconds=120).expect(0)
+
+    def test_1_password_of_replicator_is_for_replication_alone(self):
+        standby = self.standbys[0]
+        passfile = standby.home / ".pgpass"
+        passfile.write_text(passfile.read_text().replace(":*:replicator:", ":replication:replicator:"))
+        self.assertIn(":replication:replicator:", passfile.read_text())
+        self.assertNotIn("replication_refused", self.cluster.pgcm(standby, "config", "check").out)
 
     def test_2_former_primary_is_down_and_must_be_rewound(self):
         with self.application() as clients:
