@@ -14,8 +14,13 @@ namespace pgcm::node {
 nlohmann::ordered_json configuration_for_strangers(const config::Config& config) {
     using Document = nlohmann::ordered_json;
     auto json = read_ordered_json(config::show_json(config));
-    for (auto& value : json["hooks"])
+    // Nobody can tell which word of a site's command is a secret.
+    const auto hide = [](Document& value) {
         if (value.is_array() || value.is_string()) value = value.empty() ? Document(nullptr) : Document("(configured)");
+    };
+    for (const auto* section : {"hooks", "commands"}) std::ranges::for_each(json[section], hide);
+    hide(json["network"]["command"]);
+    hide(json["rejoin"]["barman_recover"]);
     return json;
 }
 
