@@ -148,8 +148,9 @@ class Conversion {
         draft_.section("[failover]");
         if (start_timeout)
             draft_.set_text("on_crash", start_timeout == 0 ? "failover" : "restart", "primary_start_timeout");
-        if (const auto lag = amount("maximum_lag_on_failover"))
-            draft_.set_text("max_lag", print_size(static_cast<std::uint64_t>(*lag)), "maximum_lag_on_failover");
+        constexpr std::int64_t default_lag = 1 << 20;  // Patroni's; pgcm's is no limit
+        const auto lag = amount("maximum_lag_on_failover").value_or(default_lag);
+        draft_.set_text("max_lag", print_size(static_cast<std::uint64_t>(lag)), "maximum_lag_on_failover");
     }
 
     void convert_lease() {

@@ -27,6 +27,10 @@ constexpr auto advices = std::to_array<Advice>({
      "pgcm keeps each physical slot of the primary on the standbys. It drops their copies of logical slots, which are "
      "then lost in a failover, except the failover slots of PostgreSQL 17 and later",
      Weight::loses_data},
+    {"postgresql.parameters.synchronous_standby_names",
+     "its names may not be those of the nodes; let pgcm keep it, by cluster.durability", Weight::loses_data},
+    {"postgresql.synchronous_mode postgresql.synchronous_mode_strict postgresql.synchronous_node_count",
+     "Patroni ignores them in that section; for synchronous commits, set cluster.durability", Weight::loses_data},
     {"citus", "pgcm does not update Citus's list of nodes after a failover", Weight::loses_data},
     {"tags.replicatefrom postgresql.recovery_conf.recovery_min_apply_delay",
      "pgcm never promotes a cascading or delayed standby; to accept that, set node.follows or node.delay",

@@ -1,6 +1,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <regex>
+
 #include <algorithm>
 
 #include "config/load.hpp"
@@ -67,6 +69,12 @@ struct Outcome {
     Config config;
     std::string toml, warnings;
     bool warns(std::string_view part) const { return warnings.find(part) != std::string::npos; }
+    // At the end of the file, where the cosmetic warnings are too.
+    bool lists(std::string_view part) const {
+        const auto heading = toml.find("# Needs no action:");
+        const auto cosmetic = heading == std::string::npos ? "" : toml.substr(heading);
+        return warns(part) || std::regex_replace(cosmetic, std::regex{"\n# +"}, " ").find(part) != std::string::npos;
+    }
 };
 
 Outcome converted(const std::vector<std::string>& texts) {
@@ -120,7 +128,7 @@ TEST(PatroniImport, each_key_is_either_listed_or_has_an_effect) {
     ASSERT_GT(document.entries().size(), 25U);
     for (const auto& entry : document.entries()) {
         const auto& key = entry.first;
-        if (whole.warns(" " + key + ",") || whole.warns(" " + key + ":")) continue;
+        if (whole.lists(" " + key + ",") || whole.lists(" " + key + ":")) continue;
 
         auto changed = tree;
         auto pointer = "/" + key;
@@ -143,10 +151,10 @@ TEST(PatroniImport, the_dynamic_configuration_replaces_bootstrap_dcs) {
     const auto outcome =
         converted({"maximum_lag_on_failover: 45\npostgresql: {use_slots: false, use_pg_rewind: no}", node_file});
     EXPECT_EQ(outcome.config.policy.max_lag_bytes, 45U);
-    EXPECT_FALSE(converted({"ttl: 45", node_file}).config.policy.max_lag_bytes);
+    EXPECT_EQ(converted({"ttl: 45", node_file}).config.policy.max_lag_bytes, 1048576U);  // Patroni's default
     EXPECT_EQ(outcome.config.server.slot, "");
     EXPECT_EQ(outcome.config.server.methods.size(), 1U);
-    EXPECT_TRUE(outcome.warns("bootstrap.dcs.ttl: the dynamic configuration has replaced them"));
+    EXPECT_TRUE(outcome.lists("bootstrap.dcs.ttl: the dynamic configuration has replaced them"));
     EXPECT_FALSE(outcome.warns("show-config"));
     // Patroni ignores a cluster-wide key at the top of a node's file.
     EXPECT_TRUE(converted({bare_file + "maximum_lag_on_failover: 9"}).warns("on_failover: no equivalent"));
@@ -231,7 +239,7 @@ TEST(PatroniImport, converts_etcd) {
     EXPECT_EQ(url.config.lease.etcd.endpoints, std::vector<std::string>{"https://e:1"});
     EXPECT_TRUE(url.warns("version 2"));
     EXPECT_TRUE(converted({bare_file + "etcd3: {srv: example.org}"}).warns("etcd3.srv: write the endpoints"));
-    EXPECT_TRUE(converted({bare_file + "consul: {token: s3cret}"}).warns("consul.token: pgcm keeps its lease"));
+    EXPECT_TRUE(converted({bare_file + "consul: {token: s3cret}"}).lists("consul.token: pgcm keeps its lease"));
 }
 
 TEST(PatroniImport, converts_the_rest_api_the_watchdog_and_the_hook) {
@@ -241,7 +249,7 @@ TEST(PatroniImport, converts_the_rest_api_the_watchdog_and_the_hook) {
     EXPECT_EQ(converted({bare_file + "watchdog: {mode: required}"}).config.lease.watchdog, "/dev/watchdog");
     const auto optional = converted({bare_file + "watchdog: {mode: automatic, device: /dev/w}"});
     EXPECT_EQ(optional.config.lease.watchdog, "");
-    EXPECT_TRUE(optional.warns("watchdog.device"));
+    EXPECT_TRUE(optional.lists("watchdog.device"));
 
     const auto hook = [](const std::string& command) {
         return converted({bare_file, "postgresql: {pre_promote: '" + command + "'}"});
