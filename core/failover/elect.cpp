@@ -259,7 +259,7 @@ Election judge(const View& view, const State& state, const Policy& policy) {
         const auto word = word_of(node.name, view, policy);
         const auto told = word ? word->sick : Sickness::none;
         if ((node.name == view.local ? sickness(view, state) : told) != Sickness::none ||
-            has_other_libraries(node.name, view))
+            has_other_libraries(node.name, view) || missing_route(node.name, view))
             node.priority = std::numeric_limits<int>::min();
         if (asked != nullptr && node.name == asked->to) node.priority = std::numeric_limits<int>::max();
     }
