@@ -52,7 +52,9 @@ class Install(unittest.TestCase):
             self.assertTrue(os.access(prefix / "share/doc/pgcm/examples/shell/compose.sh", os.X_OK))
             for unit in UNITS:
                 source = told.read("packaging/systemd/" + pathlib.Path(unit).name)
-                self.assertEqual((prefix / unit).read_text(), source.replace("/usr/bin/pgcm", f"{prefix}/bin/pgcm"))
+                for program in ("bin/pgcm", "libexec/pgcm"):
+                    source = source.replace(f"/usr/{program}", f"{prefix}/{program}")
+                self.assertEqual((prefix / unit).read_text(), source)
 
 
 if __name__ == "__main__":

@@ -25,7 +25,7 @@ ERRORS = {
     "bad-durability": (["init", "--dry-run", "--durability", "magic"], 2),
     "no-such-file": (["-c", "/nonexistent/pgcm.toml", "status"], 2),
     "bad-timeout": (["-c", "/nonexistent/pgcm.toml", "--timeout", "5", "follow"], 2),
-    "nothing-near": (["help"], 2),
+    "nothing-near": (["xyzzy"], 2),
     "unknown-part": (["config", "chek"], 2),
     "flag-and-value": (["demote", "--methd", "rewind"], 2),
     "flag-before-command": (["--dry-run", "follow"], 2),

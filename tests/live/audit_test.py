@@ -39,7 +39,8 @@ class Audit(DefaultCluster):
         self.assertEqual([(change["command"].split()[1], change["result"],
                            [tuple(value.values()) for value in change["values"]]) for change in changes], [
             ("alter", "done", [(f"node.{other.name}.nofailover", "false", "true")]),
-            ("settings", "done", [("max_files_per_process", "1000", "900"), ("archive_command", "********", "********")]),
+            ("settings", "done", [("max_files_per_process", "1000", "900"),
+                                  ("archive_command", "********", "********")]),
             ("settings", "failed", [("work_mem", "4MB", "it's much")]),
             ("hba", "done", [("pg_hba", None, ENTRY)]),
             ("config", "done", [("timing.sick_after", "30s", "50s")]),

@@ -153,7 +153,8 @@ class FloatingIp(Hooked):
 
         first = self.install(f"HCLOUD_ENDPOINT=http://127.0.0.1:{api.server_port}", "no_proxy=127.0.0.1", "sh", "-c",
                              f"exec {HOOKS}/floating-ip {token} 7 $(echo $0 | tr -d p)", "{node}")
-        self.change_primaries(first, lambda primary: until("the address moves", lambda: f"p{CloudApi.holder}" == primary.name))
+        self.change_primaries(
+            first, lambda primary: until("the address moves", lambda: f"p{CloudApi.holder}" == primary.name))
 
 
 if __name__ == "__main__":

@@ -109,7 +109,8 @@ class FirstMonth(Hosts):
         self.members = Members(self.cluster, [self.p1, self.p2])
         self.deploy()
 
-        routes = {"haproxy": f"--via {self.proxy.address}:5000", "pgbouncer": "--pooler", "ip": f"--via {VIRTUAL_IP}:5432"}
+        routes = {"haproxy": f"--via {self.proxy.address}:5000", "pgbouncer": "--pooler",
+                  "ip": f"--via {VIRTUAL_IP}:5432"}
         dsns = {f"psycopg2/{route}/sending": self.pgcm(f"dsn --user {APP} --dbname postgres {flags}").out.strip()
                 for route, flags in routes.items()}
         with DriverClients(self.members, dsns) as self.clients:
@@ -136,7 +137,8 @@ class FirstMonth(Hosts):
         for words, host, user in (("init", "p1", "dba"), ("join", "p3", "dba"), ("switchover", "p1", "root"),
                                   ("remove", "p3", "dba"), ("rotate", "p2", "root")):
             self.assertIn((host, user, "done"), [(change["host"], change["user"], change["result"])
-                                                 for change in changes if change["command"].startswith(f"pgcm {words}")])
+                                                 for change in changes
+                                                 if change["command"].startswith(f"pgcm {words}")])
 
 
 if __name__ == "__main__":

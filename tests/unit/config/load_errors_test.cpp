@@ -19,8 +19,8 @@ const char* const timing_keys =
     "follow_check_after, command_timeout, drain_timeout";
 const std::string unknown_key =
     std::string{"f:10:1: timing.scan_perod: there is no such key; the nearest is scan_period"} + timing_keys;
-const std::string misplaced_key =
-    std::string{"f:10:3: timing.ttl: there is no such key; the nearest is lease.ttl"} + timing_keys;
+const std::string misplaced_key = std::string{"f:10:3: timing.ttl: there is no such key; the nearest is lease.ttl"} +
+                                  timing_keys + "; delete it here, and run: pgcm config set lease.ttl=VALUE";
 
 const Case cases[] = {
     // syntax
@@ -270,7 +270,9 @@ TEST(LoadErrorsWhole, WithoutTheSample) {
     EXPECT_EQ(error_of("node = [1]\n"),
               "f:1:9: node: expected sections, found an integer | write [[node]], with two brackets, once for each");
     EXPECT_EQ(error_of("cluster = 1\n"), "f:1:1: cluster: expected a section, found an integer | write [cluster]");
-    EXPECT_EQ(error_of("conninfo = 1\n"), "f:1:1: conninfo: there is no such key; the nearest is node.conninfo");
+    EXPECT_EQ(error_of("conninfo = 1\n"),
+              "f:1:1: conninfo: there is no such key; the nearest is node.conninfo | delete it here, and run: "
+              "pgcm alter NODE conninfo=VALUE, or pgcm witness add NAME CONNINFO, or pgcm pooler add NAME CONNINFO");
     EXPECT_EQ(error_of("[cluster]\nname = \"a\\nb\"\n"), "f:2:8: cluster.name: holds a control character");
     EXPECT_EQ(error_of("[cluster]\nname = \"x\"\ndbname = \"\"\n"), "f:3:10: cluster.dbname: is empty");
     EXPECT_EQ(error_of("[cluster]\nlocal = \"p9\"\n" + two_nodes.substr(10)),
