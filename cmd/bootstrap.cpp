@@ -177,7 +177,15 @@ Command add_join(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("join", "Make this host a standby of a cluster, and a member of it");
     auto host = std::make_shared<std::string>();
     auto flags = std::make_shared<SetUpFlags>();
-    command->add_option("host", *host, "The address of a member, as printed by pgcm init")->type_name("HOST[:PORT]");
+    auto* member = command->add_option("host", *host, "The address of a member, as printed by pgcm init")
+                       ->type_name("HOST[:PORT]");
+    const auto is_named = [](const std::string& name) { return std::string{name.empty() ? "it is empty" : ""}; };
+    auto* site = command->add_option("--site", flags->request.site, "The site of this node")
+                     ->type_name("NAME")
+                     ->check(is_named)
+                     ->needs(member);
+    command->add_flag("--passive", flags->request.is_passive, "No vote and no promotion until its site becomes active")
+        ->needs(site);
     flags->add_to(*command, false);
     return {command, [=, &options] { return join(*host, *flags, options); }};
 }

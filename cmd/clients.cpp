@@ -184,8 +184,11 @@ Command add_dsn(CLI::App& app, Options& options) {
         ->type_name("FORMAT");
     auto* readers = command->add_flag("--readers", arguments->readers, "For read-only clients, which prefer a standby");
     command->add_flag("--pooler", arguments->poolers, "Through the poolers")->excludes(readers);
-    command->add_option("--via", arguments->via, "Through a load balancer or a virtual IP address")
-        ->type_name("ADDRESS:PORT");
+    auto* via = command->add_option("--via", arguments->via, "Through a load balancer or a virtual IP address")
+                    ->type_name("ADDRESS:PORT");
+    command->add_option("--site", arguments->request.site, "List the hosts of this site first")
+        ->type_name("NAME")
+        ->excludes(via);
     command->add_option("--tcp-timeout", arguments->tcp_timeout, "Give up on a silent server after this time")
         ->type_name("DURATION");
     command->add_option("--dbname", arguments->request.dbname, "The application's database")->type_name("NAME");

@@ -141,7 +141,7 @@ Result<int> edit_keys(KeyEdit edit, const std::vector<std::string>& arguments, c
     const bool sets_address =
         edit == KeyEdit::set && values->contains("network.virtual_ip") && !target.network.virtual_ip.empty();
     if (sets_address)
-        if (auto usable = check_virtual_ip(*config, target.network.virtual_ip); !usable) return fail(usable.error());
+        if (auto usable = check_virtual_ip(*config, target); !usable) return fail(usable.error());
     if (auto locked = flags.lock_cluster(*config, "config set"); !locked) return fail(locked.error());
 
     if (typed->contains("cluster.durability") && config->policy.sync_mode == SyncMode::off &&

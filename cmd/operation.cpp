@@ -20,6 +20,8 @@ using operation::PlannedOperation;
 
 std::string state_in_words(const PlannedOperation& operation) {
     if (!operation.is_active()) return std::string{pgcm::name_of(operation.state)};
+    if (operation.goal && (operation.is_cancelled || operation.goal->is_given_up))
+        return "given up; the site of the primary becomes the only active one";
     if (operation.is_cancelled) return "cancelled, after its running step";
     if (operation.not_before && !operation.has_begun()) return "scheduled for " + output::time(*operation.not_before);
     return "in progress";

@@ -97,7 +97,9 @@ Command add_resume(CLI::App& app, Options& options) {
     auto* command = app.add_subcommand("resume", "Resume automatic failover, or end the maintenance of a node");
     auto arguments = std::make_shared<PauseArguments>();
     arguments->request.ends = true;
-    command->add_option("node", arguments->node, "The node in maintenance")->type_name("NODE");
+    auto* node = command->add_option("node", arguments->node, "The node in maintenance")->type_name("NODE");
+    command->add_flag("--force", arguments->request.force, "Go on without a site that may have taken over")
+        ->excludes(node);
     arguments->flags.add_to(*command, false);
     return {command, [=, &options] { return pause(*arguments, options); }};
 }

@@ -10,7 +10,7 @@ namespace pgcm::cmd {
 namespace {
 
 struct PoolerArguments {
-    std::string name, conninfo;
+    std::string name, conninfo, site;
     ChangeOptions flags;
 };
 
@@ -31,6 +31,7 @@ Result<int> list_poolers(const Options& options) {
         document["poolers"].push_back(
             {{"name", pooler.name.str()},
              {"conninfo", pooler.conninfo.masked()},
+             {"site", pooler.site},
              {"route", route},
              {"pool_mode", pool_mode},
              {"paused", is_paused},
@@ -50,7 +51,8 @@ Result<int> change_pooler(bool adds, const PoolerArguments& arguments, const Opt
     const auto conninfo = postgres::Conninfo::parse(arguments.conninfo);
     if (!conninfo) return fail(conninfo.error());
 
-    auto request = adds ? commands::request_to_add(*config, {*name, *conninfo, true}, arguments.flags.dry_run)
+    const config::Pooler pooler{*name, *conninfo, true, arguments.site};
+    auto request = adds ? commands::request_to_add(*config, pooler, arguments.flags.dry_run)
                         : commands::request_to_remove(*config, *name);
     if (!request) return fail(request.error());
     request->dry_run = arguments.flags.dry_run;
@@ -72,6 +74,8 @@ Command add_pooler(CLI::App& app, Options& options) {
     adds->add_option("conninfo", arguments->conninfo, "Connection string of its admin console, without a password")
         ->type_name("CONNINFO")
         ->required();
+    adds->add_option("--site", arguments->site, "Its site; while that is passive, it may be unreachable")
+        ->type_name("NAME");
     command->require_subcommand(0, 1);
 
     return {command, [=, &options]() -> Result<int> {

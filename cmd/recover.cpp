@@ -22,6 +22,14 @@ nlohmann::ordered_json recovery_plan_json(const commands::RecoverySummary& summa
                                 {"changes", summary.changes},         {"guarantee", commands::recovery_guarantee}};
     if (summary.last_commit) plan["last_commit"] = format_time(*summary.last_commit);
     if (summary.missing_bytes) plan["missing_bytes"] = *summary.missing_bytes;
+    if (summary.plan.is_takeover()) {
+        plan["active"] = names(summary.plan.active);
+        plan["passive"] = names(summary.passive);
+    }
+    if (const auto& contact = summary.last_contact) {
+        plan["last_contact"] = format_time(contact->at);
+        plan["lost_logical_slots"] = contact->logical_slots;
+    }
     return plan;
 }
 

@@ -5,7 +5,7 @@
 namespace pgcm::cmd {
 
 // Error: refused, if the address is in use or in no subnet of this host.
-Result<void> check_virtual_ip(const config::Config& config, const std::string& address);
+Result<void> check_virtual_ip(const config::Config& config, const config::Config& target);
 
 // A step that ends when the primary answers at the address, and every node could take it.
 Result<void> wait_for_virtual_ip(const config::Config& config, OperationReport& report,

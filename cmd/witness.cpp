@@ -6,7 +6,7 @@ namespace {
 
 struct WitnessArguments {
     std::string name;
-    std::string conninfo;
+    std::string conninfo, site;
     ChangeOptions flags;
 };
 
@@ -25,8 +25,8 @@ Result<int> change_witness(bool adds, const WitnessArguments& arguments, const O
     auto conninfo = postgres::Conninfo::parse(arguments.conninfo);
     if (!conninfo) return fail(conninfo.error());
     if (const auto user = config->nodes.front().conninfo.get("user")) conninfo->set_default("user", *user);
-    return change_members(*config, "witness add", {.adds_witness = {{*name, *conninfo}}, .dry_run = flags.dry_run},
-                          flags, options);
+    const config::Witness witness{*name, *conninfo, arguments.site};
+    return change_members(*config, "witness add", {.adds_witness = witness, .dry_run = flags.dry_run}, flags, options);
 }
 
 }  // namespace
@@ -43,6 +43,8 @@ Command add_witness(CLI::App& app, Options& options) {
     adds->add_option("conninfo", arguments->conninfo, "Connection string, without a password")
         ->type_name("CONNINFO")
         ->required();
+    adds->add_option("--site", arguments->site, "Its site; it votes only while that is the active one")
+        ->type_name("NAME");
     command->require_subcommand(0, 1);
 
     return {command, [=, &options]() -> Result<int> {

@@ -46,7 +46,7 @@ _pgcm() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            -c | --config | -I | --instance | --http-port | --http-config | --haproxy | --pgbouncer | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --keep | --via | --tcp-timeout | --at | --bin-dir | --set | --reset | --without | --repository | --options | --program | --stanza | --every | --full-every | --to-point)
+            -c | --config | -I | --instance | --http-port | --http-config | --haproxy | --pgbouncer | --etcd | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --color | --timeout | --view | --replay | --journal | --export | --since | --explain | --story | --to | --method | --listen | --why | --for | --cluster | --name | --address | --addresses | --pgdata | --durability | --position | --format | --dbname | --user | --bind | --output | --dir | --database | --keep | --via | --tcp-timeout | --at | --bin-dir | --set | --reset | --without | --repository | --options | --program | --stanza | --every | --full-every | --to-point | --site)
                 [[ ${COMP_WORDS[i+1]-} == = ]] && ((i++))
                 ((++i < COMP_CWORD)) || continue
                 [[ $word == -c || $word == --config ]] && config=--config=${COMP_WORDS[i]/#\~/$HOME}
@@ -58,9 +58,9 @@ _pgcm() {
     done
 
     case $prev in
-        -c | --config | --http-config | --haproxy | --pgbouncer | --view | --replay | --journal | --export | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --options | --program) _pgcm_files "$cur"; return ;;
+        -c | --config | --http-config | --haproxy | --view | --replay | --journal | --export | --etcd-ca | --etcd-cert | --etcd-key | --etcd-auth-file | --options | --program) _pgcm_files "$cur"; return ;;
         -I | --instance) _pgcm_offer "$cur" < <(_pgcm_instances); return ;;
-        --pgdata | --output | --dir | --bin-dir | --repository) _pgcm_files "$cur" -d; return ;;
+        --pgdata | --output | --dir | --bin-dir | --repository | --pgbouncer) _pgcm_files "$cur" -d; return ;;
         --format) _pgcm_offer "$cur" < <(printf '%s\n' libpq uri jdbc asyncpg); return ;;
         --color) _pgcm_offer "$cur" < <(printf '%s\n' auto always never); return ;;
         --method) _pgcm_offer "$cur" < <(printf '%s\n' auto rewind basebackup pgbackrest barman); return ;;
@@ -74,7 +74,7 @@ _pgcm() {
         --to) [[ $command =~ ^(upgrade|init|backup|restore)$ ]] || _pgcm_offer "$cur" < <(_pgcm_nodes "${1/#\~/$HOME}" "$config"); return ;;
         --timeout | --listen | --since | --explain | --story | --why | --for | --cluster | --name | --address | --position | --reset) return ;;
         --dbname | --user | --bind | --database | --via | --tcp-timeout | --at | --set | --http-port | --etcd) return ;;
-        --stanza | --every | --full-every | --to-point) return ;;
+        --stanza | --every | --full-every | --to-point | --site) return ;;
         --keep) [[ $command == backup ]] || return ;;
         --timeline) [[ $command == history ]] || return ;;
     esac
@@ -82,7 +82,7 @@ _pgcm() {
     if [[ $cur == -* ]]; then
         case $command in
             init) flags="--cluster --http-port --address --name --pgdata --adopt --before-pause --restart --durability --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --restore --repository --options --program --stanza --every --full-every --take-over --to --to-point --timeline --partial -n --dry-run -y --yes" ;;
-            join) flags="--address --name --pgdata --before-pause -n --dry-run" ;;
+            join) flags="--site --passive --address --name --pgdata --before-pause -n --dry-run" ;;
             alter) flags="--addresses -n --dry-run" ;;
             remove | rebuild | recover | rotate) flags="-n --dry-run -y --yes" ;;
             hand-back) flags="--force -n --dry-run -y --yes" ;;
@@ -94,22 +94,23 @@ _pgcm() {
             promote) flags="--force --why -n --dry-run -y --yes" ;;
             demote) flags="--to --method -n --dry-run -y --yes" ;;
             follow) flags="--to -n --dry-run" ;;
-            switchover) flags="--to --at --cancel --force -n --dry-run -y --yes" ;;
+            switchover) flags="--site --to --at --cancel --force -n --dry-run -y --yes" ;;
             maintenance) flags="--why -n --dry-run -y --yes" ;;
             pause) flags="--why --for -n --dry-run -y --yes" ;;
-            resume) flags="-n --dry-run" ;;
+            resume) flags="--force -n --dry-run" ;;
             sync-standby) flags="-n --dry-run" ;;
             watch) flags="--once -n --dry-run" ;;
             serve) flags="--listen --http-config --routes --haproxy --pgbouncer" ;;
             history) flags="--since --timeline --local --explain --story --export --report --journal" ;;
-            dsn) flags="--format --readers --pooler --via --tcp-timeout --dbname --user" ;;
+            dsn) flags="--format --readers --pooler --site --via --tcp-timeout --dbname --user" ;;
             operation) flags="--wait --cancel -n --dry-run" ;;
             upgrade) flags="--to --check --bin-dir --set --no-link --rollback --finish --abandon -n --dry-run -y --yes" ;;
             restore) flags="--to --to-point --timeline --partial --undo --finish --abandon -n --dry-run -y --yes" ;;
         esac
         case "$command $part" in
             'config check') flags="--offline" ;;
-            'config set' | 'config unset' | 'witness add' | 'pooler add' | 'pooler remove') flags="-n --dry-run" ;;
+            'config set' | 'config unset' | 'pooler remove') flags="-n --dry-run" ;;
+            'witness add' | 'pooler add') flags="--site -n --dry-run" ;;
             'config monitor') flags="--address --routes -n --dry-run -y --yes" ;;
             'config haproxy') flags="--bind" ;;
             'config pgbouncer') flags="--output --dir --database --keep -n --dry-run" ;;

@@ -11,7 +11,7 @@ function __pgcm_words
         switch $token
             case -c --config --color --timeout --view --replay --journal --export --since --explain --story --to --method --listen --why --for --cluster --name --address --addresses --pgdata --durability --position \
                 --format --dbname --user --bind --output --dir --database --keep --via --tcp-timeout --at --bin-dir --set --reset --without -I --instance --http-port --http-config \
-                --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --repository --options --program --stanza --every --full-every --to-point --haproxy --pgbouncer
+                --etcd --etcd-ca --etcd-cert --etcd-key --etcd-auth-file --repository --options --program --stanza --every --full-every --to-point --haproxy --pgbouncer --site
                 set value yes
             case '-*'
             case '*'
@@ -117,6 +117,8 @@ complete -c pgcm -n '__pgcm_at init' -l cluster -x -d 'Cluster name'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l address -x -d 'Address that the other nodes connect to'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l name -x -d 'Node name'
 complete -c pgcm -n '__pgcm_at init; or __pgcm_at join' -l pgdata -x -a '(__fish_complete_directories)' -d "The server's data directory"
+complete -c pgcm -n '__pgcm_at join' -l site -x -d 'The site of this node'
+complete -c pgcm -n '__pgcm_at join' -l passive -d 'No vote and no promotion until its site is active'
 complete -c pgcm -n '__pgcm_at init' -l adopt -d 'Only adopt a running server'
 for command in init join
     complete -c pgcm -n "__pgcm_at $command" -l before-pause -d 'Rehearse a takeover while Patroni is not paused'
@@ -158,13 +160,16 @@ complete -c pgcm -n '__pgcm_at demote; or __pgcm_at follow' -l to -x -a '(__pgcm
 complete -c pgcm -n '__pgcm_at demote' -l method -x -a 'auto rewind basebackup pgbackrest barman' -d 'Rejoin method'
 complete -c pgcm -n '__pgcm_at switchover' -l to -x -a '(__pgcm_nodes)' -d 'The standby to promote'
 complete -c pgcm -n '__pgcm_at switchover' -l at -x -d 'Schedule it, e.g. 02:00 (UTC) or 30m'
-complete -c pgcm -n '__pgcm_at switchover' -l cancel -d 'Cancel the scheduled switchover'
-complete -c pgcm -n '__pgcm_at switchover' -l force -d 'Accept a node whose libraries differ'
+complete -c pgcm -n '__pgcm_at switchover' -l cancel -d 'Cancel the scheduled switchover, or that of a site'
+complete -c pgcm -n '__pgcm_at switchover' -l site -x -d 'Make this site the active one'
+complete -c pgcm -n '__pgcm_at switchover' -l force -d 'Accept a node with a defect, or a site with a member down'
+complete -c pgcm -n '__pgcm_at resume' -l force -d 'Go on without a site that may have taken over'
 complete -c pgcm -n '__pgcm_at pause; or __pgcm_at maintenance' -l why -x -d 'Reason, shown by pgcm status'
 complete -c pgcm -n '__pgcm_at pause' -l for -x -d 'End the pause after this time'
 complete -c pgcm -n '__pgcm_at dsn' -l format -x -a 'libpq uri jdbc asyncpg' -d 'Syntax of the connection string'
 complete -c pgcm -n '__pgcm_at dsn' -l readers -d 'For read-only clients, which prefer a standby'
 complete -c pgcm -n '__pgcm_at dsn' -l pooler -d 'Through the poolers'
+complete -c pgcm -n '__pgcm_at dsn' -l site -x -d 'List the hosts of this site first'
 complete -c pgcm -n '__pgcm_at dsn' -l via -x -d 'Through a load balancer or a virtual IP address'
 complete -c pgcm -n '__pgcm_at dsn' -l tcp-timeout -x -d 'Give up on a silent server after this time'
 complete -c pgcm -n '__pgcm_at dsn' -l dbname -x -d "The application's database"
@@ -218,7 +223,7 @@ complete -c pgcm -n '__pgcm_at watch' -l once -d 'Run one iteration, for cron an
 complete -c pgcm -n '__pgcm_at hand-back' -l force -d 'Although the routes of the clients end'
 complete -c pgcm -n '__pgcm_at serve' -l routes -d 'Keep the proxies in line with the members'
 complete -c pgcm -n '__pgcm_at serve' -l haproxy -r -F -d 'The file of HAProxy'
-complete -c pgcm -n '__pgcm_at serve' -l pgbouncer -r -F -d 'The directory of PgBouncer'
+complete -c pgcm -n '__pgcm_at serve' -l pgbouncer -x -a '(__fish_complete_directories)' -d 'The directory of PgBouncer'
 complete -c pgcm -n '__pgcm_at serve' -l http-config -r -F -d 'HTTP settings for a directory'
 complete -c pgcm -n '__pgcm_at serve' -l listen -x -d 'Listen here; may be repeated'
 
@@ -244,6 +249,7 @@ complete -c pgcm -n '__pgcm_at config pgbouncer' -l keep -x -d 'An entry of pgbo
 
 complete -c pgcm -n '__pgcm_needs_part witness' -a add -d 'Add a witness'
 complete -c pgcm -n '__pgcm_needs_part witness' -a remove -d 'Remove a witness'
+complete -c pgcm -n '__pgcm_at witness add; or __pgcm_at pooler add' -l site -x -d 'Its site'
 complete -c pgcm -n '__pgcm_at witness remove' -a '(__pgcm_nodes witnesses poolers)' -d Witness
 
 complete -c pgcm -n '__pgcm_needs_part backup' -a setup -d 'Archive to a repository from all nodes, and schedule backups'

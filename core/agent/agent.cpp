@@ -60,9 +60,10 @@ Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, c
       tick_(io),
       again_(io),
       host_tick_(io) {
-    if (options_.routes_clients() && !options_.once && !config_.network.virtual_ip.empty())
+    if (options_.routes_clients() && !options_.once && !config_.local_virtual_ip().empty())
         virtual_ip_.emplace(config_, around_.clock, around_.log);
     if (!options_.acts) return;
+    if (config_.policy.has_passive_members()) site_confirmed_at_ = node::read_site_confirmation(config_.state_dir);
     local_node_.emplace(config_, around_.clock, options_.dry_run, [this](const Step& step) { report_step(step); });
     action_executor_ = local_node_->action_executor(observer_.resolver());
     action_executor_->poolers = &poolers_;
@@ -124,6 +125,7 @@ View Agent::look() {
     const bool stays = action_executor_ && scans_.period > 0ms;  // longer than one turn
     if (stays) service_check_.update(view);
     if (view.host) view.host->resumed = resumed_;
+    if (view.host) view.host->site_confirmed_at = site_confirmed_at_;
     view.operation = under_way_;
     return view;
 }
@@ -153,6 +155,7 @@ std::string Agent::status_message() const {
         message = failover::with_slow_answers(std::move(message), observer_.prober().added_patience());
         message = with_hba_rejections(std::move(message), *last_view_);
         message = with_health_checkers(std::move(message), route_check_.checkers());
+        message = site_lag_meter_.with_report(std::move(message));
         message = failover::with_host_alerts(std::move(message), alerts, *last_view_);
     }
     return failover::with_protocol_version(with_agent_version(std::move(message)));
@@ -219,6 +222,7 @@ failover::Output Agent::step(failover::Learned learned) {
 void Agent::run_checks(const failover::Turn& turn, bool begins_action) {
     const auto& view = turn.view;
     route_check_.observe(view);
+    site_lag_meter_.observe(view, config_.policy);
     node_checker_->observe(view, turn.state, working_ > 0 || begins_action);
     archive_tracker_->observe(view, at_work_ || begins_action);
     if (config_.server.managed) hba_restorer_.observe(view);
@@ -249,6 +253,7 @@ void Agent::publish(const failover::Turn& turn) {
     if (!options_.once) result.alerts = alert_filter_.apply(std::move(result.alerts), result.view);
     auto snapshot = seen(result, failover_.state(), config_.policy, around_.turns);
     snapshot.reads = !config_.local || config_.find(*config_.local)->takes_readers();
+    if (failover_.state().has_lost_commits) snapshot.reads = false;
     for (const auto& node : config_.nodes)
         if (!node.tags.empty()) snapshot.tags[node.name] = parse_tags(node.tags).value_or(Tags{});
     snapshot.policy = shared_policy_;
@@ -366,6 +371,7 @@ asio::awaitable<void> Agent::keep_host_current() {
         const auto& now = host_.latest();
         if (before.looked_at != now.looked_at || before.network != now.network || got_on) learn(failover::HostSeen{});
         check_for_resume();
+        check_for_site_confirmation();
         check_for_moves();
         if (stopping_) co_return;
         host_tick_.expires_after(scans_.until_next(around_.clock.now()));

@@ -14,6 +14,7 @@
 #include "agent/route_check.hpp"
 #include "agent/slot_keeper.hpp"
 #include "agent/virtual_ip/keeper.hpp"
+#include "failover/site_lag.hpp"
 #include "monitor/host_watch.hpp"
 #include "monitor/login_check.hpp"
 #include "monitor/observer.hpp"
@@ -90,6 +91,7 @@ class Agent {
     void schedule(std::optional<BootTime> at);
     asio::awaitable<void> keep_host_current();
     void check_for_resume();
+    void check_for_site_confirmation();
     bool knows_pause(const std::function<bool(const Pause&)>& matches) const;
     asio::awaitable<void> look_at_host(bool at_directory);
     asio::awaitable<LocalHost> inspect();
@@ -154,6 +156,8 @@ class Agent {
     std::optional<ArchiveTracker> archive_tracker_;  // likewise
     std::optional<VirtualIpKeeper> virtual_ip_;      // empty without network.virtual_ip, or unless it routes clients
     RouteCheck route_check_{config_, around_.publisher.checks()};
+    failover::SiteLagMeter site_lag_meter_;
+    std::optional<BootTime> site_confirmed_at_;  // by the operator
     OutageMeter outage_;
     BootTime promoted_at_{};  // when the last promotion of the local server ended
     const std::shared_ptr<const Policy> shared_policy_ = std::make_shared<const Policy>(config_.policy);  // for HTTP

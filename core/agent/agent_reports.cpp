@@ -133,7 +133,9 @@ std::optional<std::string> Agent::route_problem() const {
     if (!config_.local || !config_.find(*config_.local)->needs_routes()) return std::nullopt;
 
     if (virtual_ip_ && virtual_ip_->failure())
-        return "it cannot take " + config_.network.virtual_ip + ": " + virtual_ip_->failure()->what;
+        return "it cannot take " + config_.local_virtual_ip() + ": " + virtual_ip_->failure()->what;
+    if (!config_.network.virtual_ip.empty() && config_.local_virtual_ip().empty())
+        return "network.virtual_ip has no address for its site";
     if (const auto pooler = poolers_.pooler_without_local_file())
         return "pooler " + pooler->str() + " has no file for it";
     return route_check_.problem();

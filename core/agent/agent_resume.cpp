@@ -1,4 +1,4 @@
-// Ends a pause while there is no primary to remove it from the catalog (PROTOCOL.md, "Pause").
+// What `pgcm resume` ends while there is no primary: a pause (PROTOCOL.md, "Pause"), or the wait for another site.
 #include "agent/agent.hpp"
 #include "model/agent_status.hpp"
 #include "node/state_store.hpp"
@@ -28,6 +28,17 @@ void Agent::check_for_resume() {
             const bool failed_before = std::exchange(resume_marker_failed_, !written);
             if (!written && !failed_before) around_.log.say(node::Level::error, "pause", written.error().what);
             if (std::exchange(resumed_, resumed) != resumed) learn(failover::HostSeen{});
+        });
+    });
+}
+
+void Agent::check_for_site_confirmation() {
+    if (!action_executor_ || !config_.policy.has_passive_members() || !last_view_) return;
+    if (failover_.state().leader_seen_at == last_view_->at) return;
+
+    around_.disk.submit([this, directory = config_.state_dir, post = poster_.post()] {
+        post([this, confirmed_at = node::read_site_confirmation(directory)] {
+            if (std::exchange(site_confirmed_at_, confirmed_at) != confirmed_at) learn(failover::HostSeen{});
         });
     });
 }

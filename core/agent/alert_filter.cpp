@@ -31,6 +31,7 @@ bool AlertFilter::is_expected(const Alert& alert, const View& view) const {
         case AlertCode::no_standby: return planned_.has_value();
         case AlertCode::not_following:
         case AlertCode::sync_degraded: return planned_ || view.at < *started_at_ + grace_period;
+        case AlertCode::site_split:
         case AlertCode::change_unfinished: return true;  // the command ends before the last agent has its result
         case AlertCode::logical_slots_missing: return alert.severity == Severity::warning;
         case AlertCode::not_routed:                // a load balancer has yet to check an agent that has just started

@@ -1,4 +1,5 @@
 #include "agent/slot_plan.hpp"
+#include "model/relay.hpp"
 
 #include <algorithm>
 
@@ -96,10 +97,23 @@ class SlotPlanner {
         return history;
     }
 
-    // The standby from which a cascaded node is configured to stream, while it is one.
+    // The standby from which a cascaded node is configured to stream, while it is one. For a passive node, the one from
+    // which it streams.
     const Observation* relay_of(const NodePolicy& node) const {
-        const auto* relay = node.follows ? view_.find(*node.follows) : nullptr;
-        return relay != nullptr && accepts_as(Role::standby, *relay) ? relay : nullptr;
+        const auto slot = slot_name(policy_.slot, node.name);
+        const Observation* found = nullptr;
+        for (const auto* relay : view_.servers()) {
+            if (!may_relay_to(relay->node, node, policy_) || !accepts_as(Role::standby, *relay)) continue;
+            if (is_slot_active(relay, slot)) return relay;
+            if (node.follows) found = relay;
+        }
+        return found;
+    }
+
+    // A passive node that is down will return to this relay, unless it streams from elsewhere by then.
+    bool waits_here_for(const NodePolicy& node, const std::string& slot) const {
+        if (!may_relay_to(local_.node, node, policy_)) return false;
+        return node.follows || (!is_slot_active(primary_, slot) && relay_of(node) == nullptr);
     }
 
     // The slot that the local one is to follow. Empty: a standby needs none of this name.
@@ -140,7 +154,7 @@ class SlotPlanner {
 
     void maintain_on_standby(const Slot& slot) {
         const auto member = members_.find(slot.name);
-        if (member != members_.end() && member->second->follows == local_.node) return;
+        if (member != members_.end() && waits_here_for(*member->second, slot.name)) return;
 
         const auto origin = plan_.ledger.at(slot.name).origin;
         const bool is_of_a_node = origin == SlotOrigin::member || has_our_prefix(slot.name);

@@ -8,14 +8,17 @@
 #include "backup/node_settings.hpp"
 #include "backup/record.hpp"
 #include "backup/takeover.hpp"
+#include "failover/membership/recovery.hpp"
 #include "node/admin/key.hpp"
 #include "node/backup_status.hpp"
 #include "node/journal_writer.hpp"
 #include "operation/blocking_cluster.hpp"
 #include "os/lock.hpp"
 #include "output/document.hpp"
+#include "postgres/role_settings.hpp"
 #include "postgres/timeline_history.hpp"
 #include "server/data_directory/data_directory.hpp"
+#include "server/data_directory/wal_archive.hpp"
 #include "server/operation_files.hpp"
 
 namespace pgcm::backup {
@@ -178,6 +181,13 @@ class BackupWorker {
         status_.retry_at = error.empty() ? WallTime{} : now() + pause;
     }
 
+    bool was_promoted_by_takeover() {
+        if (!config_.policy.has_passive_members()) return false;
+        const auto stored = cluster_.query(*config_.local, postgres::read_setting(postgres::mark_setting));
+        const auto mark = postgres::parse_mark(stored ? stored->single().value_or("") : "");
+        return mark && mark->term > 0 && mark->term % failover::recovery_term_step == 0;
+    }
+
     Result<void> read_backups() {
         const auto history = read_file(server_.data_dir + "/pg_wal/" + history_name(state_.timeline));
         if (!history) return fail(history.error());
@@ -187,7 +197,8 @@ class BackupWorker {
             facts_[number] = {.backups = backups_of(*all, state_.system_identifier),
                               .lineage = {state_.timeline, postgres::read_history(history->value_or(""))},
                               .begins_with_restore = begins_with_restore(history->value_or("")),
-                              .now = now()};
+                              .now = now(),
+                              .begins_with_takeover = was_promoted_by_takeover()};
         }
         return {};
     }
@@ -203,6 +214,7 @@ class BackupWorker {
             if (usable.empty()) continue;
             inputs += fmt::format(" {} {}", usable.front().label, usable.back().label);
             if (usable.back().is_damaged) defect_ = label_of(number) + describe_damage(usable.back());
+            if (has_foreign_history(number, usable.back())) return replace_foreign_history(number);
         }
 
         const bool is_recent =
@@ -221,6 +233,24 @@ class BackupWorker {
         if (!status_.had_gap && std::ranges::none_of(facts_, has_new_tablespace)) status_.verified = inputs;
         status_.list_at = now() + listing_share * to_ms(cluster_.clock().now() - began);
         return {};
+    }
+
+    // A site that kept running after a takeover may have used the same timeline number, and pgBackRest lets a history
+    // file replace another.
+    bool has_foreign_history(int number, const Backup& backup) const {
+        if (!config_.policy.has_passive_members() || state_.timeline <= Timeline{1}) return false;
+        const auto stored = repositories_.at(number)->history(backup, state_.timeline);
+        return stored && postgres::read_history(*stored) != facts_.at(number).lineage.history;
+    }
+
+    Result<void> replace_foreign_history(int number) {
+        const auto name = history_name(state_.timeline);
+        defect_ = fmt::format("{}another site has written {} to the archive; the primary archives its own again",
+                              label_of(number), name);
+        if (std::exchange(status_.error, defect_) != defect_) record(EventState::failed, defect_, 0ms);
+        status_.window = BackupWindow{};
+        status_.verified.clear();
+        return server::mark_ready({server_.data_dir, {}, {}, {}}, name);
     }
 
     // The success of archive_command does not show that the repository has the file: it may have dropped it.

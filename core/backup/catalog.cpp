@@ -7,11 +7,12 @@
 #include <sstream>
 
 #include "output/units.hpp"
+#include "postgres/timeline_history.hpp"
 
 namespace pgcm::backup {
 namespace {
 
-constexpr std::string_view departure_prefix = "; pgcm restore at ";
+using postgres::departure_prefix;
 
 // With its fraction, which decides about commits.
 std::string exact_time(WallTime time) {

@@ -10,6 +10,7 @@
 #include "backup/restore_steps.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
+#include "failover/sites.hpp"
 #include "output/units.hpp"
 #include "server/data_directory/used_places.hpp"
 
@@ -117,6 +118,11 @@ class RestoreCommand : operation::Command {
         if (auto found = find_nodes(); !found || absent_.empty()) return found;
 
         const auto& policy = cluster_.config().policy;
+        // The restored servers would start, and then wait for it.
+        if (const auto site = failover::site_in_doubt(cluster_.view(), policy); site && policy.awaits_passive_site)
+            return fail(ErrorCode::refused, fmt::format("a restore needs a majority of the nodes of site {}", *site),
+                        "if you are sure that it has not taken over: pgcm config set failover.await_passive=false");
+
         const auto voters = policy.voter_names();
         const auto others = std::ranges::count_if(
             voters, [this](const NodeName& name) { return std::ranges::count(nodes_, name) == 0; });

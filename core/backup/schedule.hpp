@@ -14,6 +14,7 @@ struct ScheduleFacts {
     bool has_lasting_gap = false;     // no backup reaches the newest WAL
     bool has_new_tablespace = false;  // a restore cannot replay its creation beside the running server
     WallTime now;
+    bool begins_with_takeover = false;  // the lost site may have written into the repository until its end
 };
 
 // Empty: none is due.

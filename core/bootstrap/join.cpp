@@ -63,6 +63,7 @@ class Join {
     Result<SetUp> run() {
         auto ready = check_instance();
         if (ready) ready = check_name_and_address();
+        if (ready) ready = check_site();
         if (ready) ready = locate_server();
         if (ready) ready = server_.exists ? check_existing_server() : check_directory_is_unused();
         if (ready) ready = check_patroni();
@@ -208,6 +209,18 @@ class Join {
                     "choose another name with --name NAME, or remove the old node: pgcm remove " + shell_quoted(name_));
     }
 
+    Result<void> check_site() const {
+        if (!config::is_utf8(request_.site)) return fail(ErrorCode::usage, "--site is not UTF-8");
+        const auto* node = listed_node();
+        if (node != nullptr && !request_.site.empty() && (node->site != request_.site || node->passive != is_passive()))
+            return fail(ErrorCode::refused, name_ + " is a member already, with other values of site and passive",
+                        "change them with `pgcm alter`");
+        if (request_.is_passive && request_.site == cluster_.primary.site)
+            return fail(ErrorCode::refused, "the primary is in site " + request_.site + ", which cannot be passive",
+                        "name another site, or omit --passive");
+        return {};
+    }
+
     Result<void> locate_server() {
         const auto& theirs = cluster_.config.server;
         const auto installation = server::find_installation(cluster_.invitation.version, theirs.bin_dir);
@@ -317,6 +330,14 @@ class Join {
         return default_http_port;
     }
 
+    bool is_passive() const { return request_.is_passive || cluster_.config.is_passive_site(request_.site); }
+
+    std::string site_keys() const {
+        if (request_.site.empty()) return "";
+        return fmt::format("site = {}\n{}", config::toml_readable(request_.site),
+                           is_passive() ? "passive = true\n" : "");
+    }
+
     Result<void> plan_configuration() {
         JoiningHost host{name_, address_};
         if (auto present = config::load(request_.config_file)) host.present = std::move(*present);
@@ -341,7 +362,8 @@ class Join {
         auto standby = server_;
         if (const auto& socket = cluster_.primary.local_conninfo; socket && !(is_standby_ && server_.runs))
             standby.socket_dir = socket->get("host").value_or(server_.socket_dir);
-        if (listed_node() == nullptr) toml_ += "\n" + node_section(name_, address_, standby, cluster_.primary.conninfo);
+        if (listed_node() == nullptr)
+            toml_ += "\n" + node_section(name_, address_, standby, cluster_.primary.conninfo) + site_keys();
         return config::parse(toml_, request_.config_file, {name_, ""}).map([&](const config::Config& parsed) {
             config_ = parsed;
         });

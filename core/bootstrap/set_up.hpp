@@ -33,6 +33,8 @@ struct SetUpRequest {
     commands::Progress progress{};                   // may be empty
     commands::Agree agree{};                         // may be empty
     std::optional<DataSource> source{};              // of init
+    std::string site{};                              // of a node that joins
+    bool is_passive = false;                         // which it also is in a site whose nodes are all passive
 };
 
 struct SetUp {

@@ -42,7 +42,7 @@ listen primary
     # There is no other server, and a retry would keep the client from the next primary for a second.
     retries 0
     # `inter` must exceed the round trip to the nodes.
-    default-server inter 250ms fall 3 rise 1 on-marked-down shutdown-sessions tcp-ut 30s
+    default-server inter 250ms fall 3 rise 1 on-marked-down shutdown-sessions
     # The process from before a reload checks nothing, so only TCP can end its sessions with a dead host.
     srvtcpka-idle 5s
     srvtcpka-intvl 5s
@@ -56,7 +56,7 @@ listen standbys
     # A standby that lags gets no new sessions, and keeps those it has. Those of a dead host end after 5 s.
     srvtcpka-idle 2s
     srvtcpka-intvl 1s
-    default-server inter 500ms fall 2 rise 1 tcp-ut 5s
+    default-server inter 500ms fall 2 rise 1
 {})";
 
 // Long enough for a second keepalive after one was lost. A client then waits for connect_timeout too, if it tries the
@@ -76,6 +76,15 @@ std::string percent_encoded(const std::string& text) {
     return encoded;
 }
 
+// Clients try the hosts in their order, and each dead one costs them a timeout.
+template <class Server>
+std::vector<Server> nearest_first(std::vector<Server> servers, const config::Config& config, const std::string& site) {
+    std::ranges::stable_sort(servers, {}, [&](const Server& server) {
+        return std::pair{!site.empty() && server.site != site, config.is_passive_site(server.site)};
+    });
+    return servers;
+}
+
 // A node in maintenance stays in the list for the primary, because a connection string outlives the maintenance.
 std::vector<Address> addresses_for(const config::Config& config, const DsnRequest& request) {
     if (request.via) return {*request.via};
@@ -83,11 +92,12 @@ std::vector<Address> addresses_for(const config::Config& config, const DsnReques
     const auto target = request.target;
     std::vector<Address> addresses;
     if (target == DsnTarget::poolers) {
-        for (const auto& pooler : config.poolers) addresses.push_back(node::pooler_address(pooler));
+        for (const auto& pooler : nearest_first(config.poolers, config, request.site))
+            addresses.push_back(node::pooler_address(pooler));
         return addresses;
     }
-    for (const auto& node : config.nodes) {
-        const bool fits = target == DsnTarget::primary ? !node.is_copy() : node.takes_readers() && node.delay == 0ms;
+    for (const auto& node : nearest_first(config.nodes, config, request.site)) {
+        const bool fits = target == DsnTarget::primary ? node.can_lead() : node.takes_readers() && node.delay == 0ms;
         if (fits) addresses.push_back(node::client_address(node));
     }
     return addresses;
@@ -167,6 +177,8 @@ Result<std::string> client_dsn(const config::Config& config, const DsnRequest& r
     const auto addresses = addresses_for(config, request);
     if (config.poolers.empty() && request.target == DsnTarget::poolers)
         return fail(ErrorCode::usage, "the cluster has no pooler", "pgcm pooler add NAME CONNINFO");
+    if (!request.site.empty())
+        if (auto known = config::check_site_exists(config, request.site); !known) return fail(known.error());
     if (addresses.empty()) return fail(ErrorCode::usage, "no node takes readers", "pgcm alter NODE reads=true");
 
     const auto& example =
@@ -195,10 +207,11 @@ Result<std::string> haproxy_configuration(const config::Config& config, const Ad
     std::vector<std::string> names;
     for (const auto& node : config.nodes) {
         const auto name = names.emplace_back(haproxy_name(node.name.str(), names));
-        const auto line = fmt::format("    server {} {} check port {}{}\n", name, bracketed(node::client_address(node)),
+        const auto line = fmt::format("    server {} {} check port {}{}", name, bracketed(node::client_address(node)),
                                       *port, config.serve.cert.empty() ? "" : " check-ssl verify none");
-        if (!node.is_copy()) primaries += line;
-        standbys += line;
+        // HAProxy 2.6 ignores tcp-ut in default-server.
+        if (node.can_lead()) primaries += line + " tcp-ut 30s\n";
+        standbys += line + " tcp-ut 5s\n";
     }
     const Address next{bind.host, static_cast<std::uint16_t>(bind.port + 1)};
     return fmt::format(haproxy_template, bracketed(bind), primaries, bracketed(next), standbys);

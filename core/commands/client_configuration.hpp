@@ -12,6 +12,7 @@ struct DsnRequest {
     std::string dbname{}, user{};               // empty: left out
     std::optional<Address> via{};               // a load balancer or a virtual IP address, in place of the servers
     std::optional<milliseconds> tcp_timeout{};  // after which a silent server counts as dead
+    std::string site{};                         // whose hosts come first; empty: the active one
 };
 
 // "10.0.0.1:5432", "[::1]:5432".

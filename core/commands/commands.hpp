@@ -58,6 +58,7 @@ struct PauseRequest {
     std::string why{};
     std::optional<milliseconds> lasts{};  // empty: until somebody resumes
     bool dry_run = false;
+    bool force = false;  // a resume also ends the wait for another site
 };
 
 // On any node's host: writes the pause on the primary, or takes it out there; what is so already is told, and fine.

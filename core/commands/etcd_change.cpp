@@ -35,7 +35,7 @@ asio::awaitable<Result<void>> check_proposed_etcd(const config::Config& current,
 
 Policy policy_with_etcd_votes(const config::Config& config, int most) {
     auto policy = config.policy;
-    policy.witnesses.resize(config.witnesses.size() +
+    policy.witnesses.resize(static_cast<std::size_t>(config.voting_witnesses()) +
                             static_cast<std::size_t>(std::min(config.lease.etcd.votes, most)));
     return policy;
 }

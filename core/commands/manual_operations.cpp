@@ -301,6 +301,9 @@ class Command {
             if (!suspended) co_return fail(suspended.error());
             co_await look();  // the agents may have elected a primary meanwhile
         }
+        if (request_.force && !request_.dry_run && config_.policy.has_passive_members())
+            if (auto noted = node::write_site_confirmation(config_.state_dir, clock_.now()); !noted)
+                co_return fail(noted.error());
         server::PromoteRequest promotion{local_node_.peer_slots(true), {}, node::promotion_id(), forced_term()};
         co_return co_await server::promote(site, std::move(promotion));
     }
@@ -320,7 +323,8 @@ class Command {
                                      request_.method,
                                      local_node_.peer_slots(false),
                                      "by hand",
-                                     local_node_.rebuild_lock({})};
+                                     local_node_.rebuild_lock({}),
+                                     local_node_.standby_in_passive_site(answer_.view)};
         if (rejoin.method == server::Method::automatic) co_await node::allow_for_damage(config_, answer_.view, rejoin);
         co_return co_await server::rejoin(site, std::move(rejoin));
     }

@@ -41,9 +41,13 @@ asio::awaitable<Result<void>> test_new_addresses(const config::Config& config, c
 
 int protocol_needed_by(const config::Config& config) {
     const auto is_new = [](const auto& key) {
-        return key.first == "network.virtual_ip" || config::is_derived(key.second);
+        return key.first == "network.virtual_ip" || key.first == "failover.await_passive" ||
+               config::is_derived(key.second);
     };
-    if (std::ranges::any_of(config.cluster_keys, is_new)) return failover::protocol_with_virtual_ip;
+    const auto has_site = [](const auto& server) { return !server.site.empty(); };
+    if (std::ranges::any_of(config.cluster_keys, is_new) || config.policy.has_passive_members() ||
+        std::ranges::any_of(config.witnesses, has_site) || std::ranges::any_of(config.poolers, has_site))
+        return failover::protocol_with_sites;
 
     const bool has_tags = std::ranges::any_of(config.nodes, [](const auto& node) { return !node.tags.empty(); });
     return has_tags || config.durability == config::Durability::adaptive ? failover::protocol_with_adaptive

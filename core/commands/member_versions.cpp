@@ -28,8 +28,12 @@ config::Config intended_configuration(config::Config config, const std::optional
 }
 
 Result<config::Config> requested_configuration(config::Config config, const MembersRequest& request) {
-    if (request.adds && config.find(request.adds->name) == nullptr) config.nodes.push_back(*request.adds);
-    if (const auto& added = request.adds_witness) {
+    if (auto added = request.adds; added && config.find(added->name) == nullptr) {
+        added->passive = added->passive || config.is_passive_site(added->site);
+        config.nodes.push_back(*added);
+    }
+    if (auto added = request.adds_witness) {
+        added->passive = config.is_passive_site(added->site);
         const auto is_same = [&](const config::Witness& witness) {
             return witness.name == added->name &&
                    std::ranges::is_permutation(witness.conninfo.pairs(), added->conninfo.pairs());

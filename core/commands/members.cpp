@@ -199,7 +199,7 @@ class MembersCommand {
     void preserve_replication_source() {
         auto& node = request_.adds;
         const auto* seen = node ? answer_.view.find(member_) : nullptr;
-        if (seen == nullptr) return;
+        if (seen == nullptr || node->passive) return;
         const auto* source = upstream_of(*seen, config_.policy);
         const auto* upstream = source != nullptr ? answer_.view.find(source->name) : nullptr;
         if (upstream != nullptr && accepts_as(Role::standby, *upstream)) node->follows = source->name.str();
@@ -239,7 +239,7 @@ class MembersCommand {
     }
 
     Outcome check_member_exists() {
-        const bool is_witness = std::ranges::count(config_.policy.witnesses, member_) > 0;
+        const bool is_witness = std::ranges::count(config_.witnesses, member_, &config::Witness::name) > 0;
         if (std::ranges::count(config::etcd_voters(config_), member_) > 0 && !request_.adds && !request_.adds_witness)
             co_return fail(ErrorCode::usage, member_.str() + " is a vote of lease.etcd",
                            "pgcm config unset lease.etcd");
@@ -301,8 +301,8 @@ class MembersCommand {
         planned_.lacks_standby =
             !failover::against_replication(*serving.front(), planned_.current, Lsn{}, answer_.view).empty();
         const bool has_tags = std::ranges::any_of(target_.nodes, [](const auto& node) { return !node.tags.empty(); });
-        if (has_tags) planned_.needs_upgraded_agents = true;
         planned_.least_protocol = protocol_needed_by(target_);
+        if (has_tags || planned_.least_protocol >= failover::protocol_with_sites) planned_.needs_upgraded_agents = true;
         change_.emplace(planned_);
         return {};
     }

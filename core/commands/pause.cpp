@@ -3,7 +3,10 @@
 
 #include <filesystem>
 
+#include "commands/cluster_wait.hpp"
 #include "commands/commands.hpp"
+#include "failover/membership/recovery.hpp"
+#include "failover/site_lag.hpp"
 #include "model/agent_status.hpp"
 #include "monitor/observer.hpp"
 #include "node/journal_writer.hpp"
@@ -135,6 +138,8 @@ class PauseCommand {
 
         const std::string what = "resume the cluster through its agents, because there is no primary";
         const auto pauses = pauses_to_end();
+        if (const auto awaited = failover::awaited_site_alert(view, config_.policy); awaited && pauses.empty())
+            co_return co_await end_wait_for_site(*awaited);
         if (pauses.empty()) {
             if (auto error = operation::failed_login(view)) co_return fail(std::move(*error));
             tell(StepState::skipped, what, "it is not paused");
@@ -148,6 +153,36 @@ class PauseCommand {
         for (const auto& node : view.nodes)
             if (!runs_agent(node.node, view)) detail += "; no agent of " + node.node.str() + " was reached";
         tell(request_.dry_run ? StepState::planned : StepState::done, what, std::move(detail));
+        co_return answer_;
+    }
+
+    // The local agent reads a marker, and vouches for the site to the other agents.
+    asio::awaitable<Result<CommandResult>> end_wait_for_site(Alert awaited) {
+        const auto site = std::get<std::string>(awaited.facts.front().value);
+        if (!request_.force)
+            co_return fail(ErrorCode::refused, "cannot resume: site " + site + " may have taken over (site_awaited)",
+                           "if you are sure that nobody has run `pgcm recover` there: pgcm resume --force");
+        if (config_.find(*config_.local)->is_copy() || !runs_agent(*config_.local, answer_.view))
+            co_return fail(ErrorCode::refused, "cannot resume here: " + config_.local->str() + " cannot lead",
+                           "run it on a promotable node of the active site whose agent runs");
+
+        const auto what = "go on without site " + site;
+        if (request_.dry_run) {
+            tell(StepState::planned, what, "");
+            co_return answer_;
+        }
+        if (auto noted = node::write_site_confirmation(config_.state_dir, clock_.now()); !noted)
+            co_return fail(noted.error());
+        note(what);
+
+        const std::function commits = [](const View& view) {
+            return std::ranges::any_of(view.nodes, failover::can_commit);
+        };
+        if (!co_await probe_until(config_, config_.command_timeout, commits))
+            co_return fail(ErrorCode::timeout,
+                           "the agents wait no longer for site " + site + ", but no node commits yet",
+                           "pgcm status; pgcm elect");
+        answer_.report.steps.push_back(server::step_of(answer_.action, what, StepState::done, "a primary commits"));
         co_return answer_;
     }
 

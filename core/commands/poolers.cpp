@@ -159,7 +159,8 @@ asio::awaitable<std::optional<MissingPoolerFile>> find_missing_pooler_file(const
         for (const auto& pooler : after.poolers) {
             node::PoolerConsole console{executor, after, pooler};
             const auto state = co_await console.state();
-            if (!state) unverified = MissingPoolerFile{pooler.name, node.name, false};
+            if (!state && !after.is_passive_site(pooler.site))
+                unverified = MissingPoolerFile{pooler.name, node.name, false};
             // Until its file is there, the node's agent reports not_routed.
             if (state && !state->is_managed && std::ranges::count(state->nodes, address) == 0)
                 co_return MissingPoolerFile{pooler.name, node.name, true};

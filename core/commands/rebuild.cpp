@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "commands/restart.hpp"
+#include "failover/sites.hpp"
 #include "model/request_expiry.hpp"
 #include "operation/blocking_cluster.hpp"
 #include "operation/preconditions.hpp"
@@ -47,6 +48,13 @@ class RebuildCommand {
         if (primary_ == node_ && !options_.restarts)
             return fail(ErrorCode::refused, primary_.str() + " is the primary",
                         "make another node primary first: pgcm switchover");
+
+        const auto* node = cluster_.view().find(node_);
+        if (!options_.restarts && node != nullptr &&
+            failover::may_keep_lost_commits(*node, cluster_.view(), config().policy))
+            return fail(ErrorCode::refused,
+                        node_.str() + " may have commits that the takeover has left behind (commits_kept)",
+                        "copy the rows that you need, then run `pgcm demote` on its host");
 
         auto ready = operation::check_agent_can_act(cluster_.view(), node_);
         if (!ready && !options_.restarts)

@@ -7,8 +7,10 @@
 #include "commands/cluster_wait.hpp"
 #include "commands/commands.hpp"
 #include "commands/recovery_plan.hpp"
+#include "commands/witness.hpp"
 #include "config/load.hpp"
 #include "failover/sync_names.hpp"
+#include "model/operation_kind.hpp"
 #include "monitor/observer.hpp"
 #include "node/admin/superuser.hpp"
 #include "node/admission.hpp"
@@ -84,8 +86,14 @@ class RecoverCommand {
         auto done = co_await step("lock", "lock the survivors and check them again", &RecoverCommand::lock_survivors);
         if (done) done = co_await step("suspend", "suspend the local agent", &RecoverCommand::suspend_agent);
         if (done) done = co_await step("promote", "promote the local server", &RecoverCommand::promote);
-        if (done) done = co_await step("admit", "let lost hosts learn of the recovery", &RecoverCommand::admit_lost);
-        if (done) done = co_await step("drop_slots", "drop the slots of the lost nodes", &RecoverCommand::drop_slots);
+        if (is_takeover()) {
+            if (done) done = co_await step("witnesses", "tell the witnesses", &RecoverCommand::tell_witnesses);
+        } else {
+            if (done)
+                done = co_await step("admit", "let lost hosts learn of the recovery", &RecoverCommand::admit_lost);
+            if (done)
+                done = co_await step("drop_slots", "drop the slots of the lost nodes", &RecoverCommand::drop_slots);
+        }
         if (done) done = co_await step("membership", "store the new membership", &RecoverCommand::store_membership);
         co_return done;
     }
@@ -94,6 +102,7 @@ class RecoverCommand {
         return server::run_step(report_, request_.progress, name, what, [this, work] { return (this->*work)(); });
     }
 
+    bool is_takeover() const { return next_.summary.plan.is_takeover(); }
     State agent_state() const { return node::load_state(config_.state_dir, boot_id()).state; }
 
     server::ServerConnection connection_to(const NodeName& node, const std::string& database = {}) {
@@ -131,8 +140,9 @@ class RecoverCommand {
         const auto sql = "SELECT pg_catalog.pg_try_advisory_lock" +
                          postgres::lock_arguments(config_.cluster, postgres::TurnLock::recovery);
         for (const auto& node : next_.summary.plan.survivors) {
-            auto& survivor = locked_survivors_.emplace_back(
-                io_.get_executor(), resolver_, config_.reach(*config_.find(node)), node.str(), config_.command_timeout);
+            auto conninfo = config_.reach(*config_.find(node)).set("application_name", std::string{recovery_session});
+            auto& survivor = locked_survivors_.emplace_back(io_.get_executor(), resolver_, std::move(conninfo),
+                                                            node.str(), config_.command_timeout);
             const auto taken = co_await survivor.get("take the recovery lock on", sql);
             if (!taken) co_return fail(taken.error());
             if (taken->single() != "t")
@@ -164,6 +174,25 @@ class RecoverCommand {
         return event;
     }
 
+    // The passive standbys follow at once, and would confirm commits that an interrupted takeover then loses.
+    Task block_commits() {
+        if (!is_takeover() || next_.config.policy.sync_mode == SyncMode::off) co_return Result<void>{};
+        auto local = connection_to(*config_.local);
+        if (auto opened = co_await local.order("query", "SELECT 1"); !opened) co_return opened;
+        std::string nobody = fmt::format("\"{}\"", recovery_session);
+        co_return co_await server::set_synchronous_standby_names(local.session(), std::move(nobody),
+                                                                 config_.command_timeout);
+    }
+
+    // One that has voted for the lost site must deny it its vote from now on.
+    Task tell_witnesses() {
+        for (const auto& witness : config_.witnesses) {
+            if (witness.passive || std::ranges::count(next_.summary.plan.active, witness.name) == 0) continue;
+            if (auto told = co_await record_on_witness(config_, witness, next_.members.edition); !told) co_return told;
+        }
+        co_return Result<void>{};
+    }
+
     Task promote() {
         if (view_.local_node()->role == Role::primary) co_return Result<void>{};
         node::Hooks hooks(io_.get_executor(), config_, clock_,
@@ -178,6 +207,7 @@ class RecoverCommand {
                                "resolve what the hook reports, then run `pgcm recover` again");
         }
 
+        if (auto blocked = co_await block_commits(); !blocked) co_return blocked;
         const auto action = "promote " + config_.local->str();
         hooks.tell(record("promote", EventState::begins, action));
         node::LocalNode node(next_.config, clock_, false, {});
@@ -239,6 +269,9 @@ class RecoverCommand {
         auto sql = postgres::keep_setting(postgres::mark_setting, postgres::mark_text(mark, facts.lsn.value_or(Lsn{})));
         sql += ";" + postgres::keep_setting(postgres::members_setting, config::setting_text(next_.members));
         if (view_.local_node()->pause) sql += ";" + postgres::keep_setting(postgres::pause_setting, "");
+        if (const auto& planned = view_.local_node()->planned;
+            planned && planned->kind == name_of(OperationKind::site_switch))
+            sql += ";" + postgres::keep_setting(postgres::operation_setting, "");
         return sql;
     }
 
@@ -260,14 +293,15 @@ class RecoverCommand {
         if (!done) co_return done;
 
         record("recover", EventState::done, recovery_text(next_.summary));
-        done = node::store_recovery(config_, next_.members, agent_state());
+        if (is_takeover()) done = node::write_site_confirmation(config_.state_dir, clock_.now());
+        if (done) done = node::store_recovery(config_, next_.members, agent_state());
         if (done && agent_sets_names) done = co_await wait_only_for_survivors(local);
         co_return done;
     }
 
     Task wait_only_for_survivors(server::ServerConnection& local) {
         auto names = failover::sync_names_when_primary(*config_.local, State{}, next_.config.policy).value_or("");
-        if (names == view_.local_node()->synchronous_standby_names) co_return Result<void>{};
+        if (!is_takeover() && names == view_.local_node()->synchronous_standby_names) co_return Result<void>{};
         co_return co_await server::set_synchronous_standby_names(local.session(), std::move(names),
                                                                  config_.command_timeout);
     }

@@ -2,6 +2,7 @@
 // `pgcm recover`: makes the reachable nodes the cluster after the majority was lost for good.
 #include "commands/commands.hpp"
 #include "failover/membership/recovery.hpp"
+#include "failover/site_lag.hpp"
 
 namespace pgcm::commands {
 
@@ -15,6 +16,8 @@ struct RecoverySummary {
     std::optional<WallTime> last_commit;         // that the new primary has replayed
     std::optional<std::uint64_t> missing_bytes;  // WAL beyond `lsn` that its agent saw on the last primary
     std::vector<std::string> changes;            // of the configuration
+    std::vector<NodeName> passive{};             // after a takeover
+    std::optional<failover::LastContact> last_contact{};
 };
 
 inline constexpr std::string_view recovery_guarantee =

@@ -5,12 +5,62 @@
 #include <algorithm>
 
 #include "config/load.hpp"
+#include "failover/membership/site_switch.hpp"
 #include "output/units.hpp"
 
 namespace pgcm::commands {
 namespace {
 
 using Changes = std::vector<std::string>;
+
+void make_promotable(config::Node& node, Changes& changes) {
+    node.maintenance.clear();
+    if (!node.is_copy() && !node.nofailover) return;
+
+    changes.push_back(node.name.str() + " gets a vote, and loses nofailover, follows and delay");
+    node.votes = true;
+    node.nofailover = false;
+    node.follows.clear();
+    node.delay = 0ms;
+}
+
+// The third voters that both sites use leave, because the lost site may still hold their votes.
+config::Config with_other_sites_passive(config::Config config, const failover::RecoveryPlan& plan, Changes& changes) {
+    const auto is_active = [&](const NodeName& name) { return std::ranges::count(plan.active, name) > 0; };
+    std::erase_if(config.witnesses, [&](const config::Witness& witness) {
+        return failover::is_shared(*config.policy.find_site_member(witness.name), config.policy);
+    });
+    config.lease.etcd.endpoints.clear();
+    config.lease.etcd.votes = 0;
+
+    for (auto& witness : config.witnesses) witness.passive = !is_active(witness.name);
+    for (auto& node : config.nodes) {
+        node.passive = !is_active(node.name);
+        if (node.name == config.local) make_promotable(node, changes);
+    }
+    return config;
+}
+
+// What a takeover adds to the summary.
+void describe_takeover(RecoverySummary& summary, const config::Config& next, const View& view) {
+    std::erase_if(summary.witnesses,
+                  [&](const NodeName& name) { return next.policy.find_site_member(name) != nullptr; });
+    for (const auto& member : next.policy.site_members)
+        if (member.is_passive) summary.passive.push_back(member.name);
+    summary.last_contact = failover::last_contact(summary.primary, view);
+
+    const auto& site = next.find(summary.primary)->site;
+    const auto is_here = [&](const config::Node& node) { return node.site == site && node.delay == 0ms; };
+    const auto survives = [&](const config::Node& node) {
+        return is_here(node) && std::ranges::count(summary.plan.survivors, node.name) > 0;
+    };
+    if (2 * std::ranges::count_if(next.nodes, survives) < std::ranges::count_if(next.nodes, is_here))
+        summary.changes.push_back("most nodes of site " + site +
+                                  " miss this takeover; a site that boots and reaches only those would not notice it");
+    if (std::ranges::any_of(next.nodes, [&](const config::Node& node) { return node.site == site && node.passive; }))
+        summary.changes.push_back("when the other nodes of this site are back, run `pgcm switchover --site " +
+                                  shell_quoted(site) + "` to give them their votes");
+}
 
 // Witnesses leave even if they answer: they store no membership, so they would vote for the lost hosts as well.
 config::Config only_survivors(config::Config config, const failover::RecoveryPlan& plan, Changes& changes) {
@@ -23,13 +73,8 @@ config::Config only_survivors(config::Config config, const failover::RecoveryPla
     std::erase_if(config.nodes, [&](const config::Node& node) { return is_lost(node.name.str()); });
 
     for (auto& node : config.nodes) {
-        if (node.name == config.local) node.maintenance.clear();
-        if (node.name == config.local && (node.is_copy() || node.nofailover)) {
-            changes.push_back(node.name.str() + " gets a vote, and loses nofailover, follows and delay");
-            node.votes = true;
-            node.nofailover = false;
-            node.follows.clear();
-            node.delay = 0ms;
+        if (node.name == config.local) {
+            make_promotable(node, changes);
         } else if (is_lost(node.follows)) {
             changes.push_back(fmt::format("{} follows the primary instead of {}", node.name.str(), node.follows));
             node.follows.clear();
@@ -85,7 +130,7 @@ Result<RecoveredCluster> recovered_cluster(const config::Config& config, const f
     if (local.server_time && local.replay_age) summary.last_commit = *local.server_time - *local.replay_age;
     if (state.last_lsn > summary.lsn) summary.missing_bytes = bytes_between(summary.lsn, *state.last_lsn);
 
-    const auto wanted = only_survivors(config, plan, summary.changes);
+    const auto wanted = (plan.is_takeover() ? with_other_sites_passive : only_survivors)(config, plan, summary.changes);
     const auto lowered = keys_to_lower(wanted, plan.version);
     auto cluster = load_with_keys(wanted, plan.version, lowered);
     if (!cluster) return cluster;
@@ -97,6 +142,7 @@ Result<RecoveredCluster> recovered_cluster(const config::Config& config, const f
             fmt::format("{} is set to {}; when nodes have joined, run `pgcm config {}`", key, value, undo));
     }
     list_policy_changes(config.policy, cluster->config.policy, local, summary.changes);
+    if (plan.is_takeover()) describe_takeover(summary, cluster->config, view);
     cluster->summary = std::move(summary);
     return cluster;
 }
@@ -107,7 +153,11 @@ std::string recovery_text(const RecoverySummary& summary) {
     };
     auto text =
         fmt::format("Survivors: {}. The primary will be {}.\n", names(summary.plan.survivors), summary.primary.str());
-    if (!summary.plan.lost.empty()) text += fmt::format("Nodes to remove: {}.\n", names(summary.plan.lost));
+    if (summary.plan.is_takeover())
+        text +=
+            fmt::format("Active from now on: {}. Passive: {}.\n", names(summary.plan.active), names(summary.passive));
+    else if (!summary.plan.lost.empty())
+        text += fmt::format("Nodes to remove: {}.\n", names(summary.plan.lost));
     if (!summary.witnesses.empty()) text += fmt::format("Witnesses to remove: {}.\n", names(summary.witnesses));
 
     text += fmt::format("May be lost: every commit after {} on timeline {}, even if it was acknowledged.\n",
@@ -116,6 +166,12 @@ std::string recovery_text(const RecoverySummary& summary) {
         text += fmt::format("  The last replayed commit is from {}.\n", output::time(*summary.last_commit));
     if (summary.missing_bytes)
         text += fmt::format("  The last primary had at least {} more WAL.\n", output::size(*summary.missing_bytes));
+    if (const auto& contact = summary.last_contact) {
+        text += fmt::format("  The last contact with the primary was at {}.\n", output::time(contact->at));
+        if (contact->logical_slots > 0)
+            text += fmt::format("  Its logical slots ({}) are lost; their consumers must begin anew.\n",
+                                contact->logical_slots);
+    }
 
     if (!summary.changes.empty()) text += "Changes:\n";
     for (const auto& change : summary.changes) text += "  " + output::printable(change) + "\n";

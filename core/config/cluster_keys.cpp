@@ -32,6 +32,7 @@ constexpr auto cluster_wide_keys = std::to_array<std::string_view>({
     "failover.quorum",
     "failover.on_crash",
     "failover.max_lag",
+    "failover.await_passive",
     "lease.ttl",
     "lease.fence_margin",
     "lease.trust_refused",

@@ -1,7 +1,10 @@
 #include "config/config.hpp"
 
+#include <fmt/format.h>
 #include <algorithm>
+#include <set>
 
+#include "model/tags.hpp"
 #include "postgres/lock_keys.hpp"
 
 namespace pgcm::config {
@@ -35,6 +38,35 @@ const Node* Config::find(const NodeName& name) const {
 int Config::synchronous_nodes() const {
     return static_cast<int>(
         std::ranges::count_if(nodes, [](const Node& node) { return !node.is_copy() && node.synchronous; }));
+}
+
+int Config::voting_witnesses() const {
+    return static_cast<int>(std::ranges::count(witnesses, false, &Witness::passive));
+}
+
+bool Config::is_passive_site(const std::string& site) const {
+    const auto is_active_there = [&](const Node& node) { return node.site == site && !node.passive; };
+    return std::ranges::count(nodes, site, &Node::site) > 0 && std::ranges::none_of(nodes, is_active_there);
+}
+
+std::string Config::virtual_ip_in(const std::string& site) const {
+    if (network.virtual_ip.find('=') == std::string::npos) return network.virtual_ip;
+    auto addresses = parse_tags(network.virtual_ip).value_or(Tags{});
+    return addresses[site];
+}
+
+std::string Config::local_virtual_ip() const {
+    const auto* node = local ? find(*local) : nullptr;
+    return virtual_ip_in(node != nullptr ? node->site : "");
+}
+
+Result<void> check_site_exists(const Config& config, const std::string& site) {
+    std::set<std::string> sites;
+    for (const auto& node : config.nodes)
+        if (!node.site.empty()) sites.insert(node.site);
+    if (sites.contains(site)) return {};
+    return fail(ErrorCode::usage, fmt::format("--site: no node is in site {:?}", site),
+                sites.empty() ? "pgcm alter NODE site=NAME" : fmt::format("the sites are {}", fmt::join(sites, ", ")));
 }
 
 int Config::leaders() const {

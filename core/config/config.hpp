@@ -25,17 +25,23 @@ struct Node {
     std::string slot{};         // its replication slot; empty: by the pattern postgres.slot
     std::string maintenance{};  // who paused the node, and why; empty: it is not in maintenance
     std::string tags{};         // "dc=a,rack=2"; see model/tags.hpp
+    bool passive = false;       // its site is not the active one
     bool takes_readers() const { return reads && maintenance.empty(); }
-    // It never leads, and no commit waits for it.
-    bool is_copy() const { return !votes || !follows.empty() || delay > milliseconds{0}; }
+    bool is_voter() const { return votes && !passive; }
+    // It can be the primary while its site is active.
+    bool can_lead() const { return votes && follows.empty() && delay == milliseconds{0}; }
+    // It does not lead, and no commit waits for it.
+    bool is_copy() const { return passive || !can_lead(); }
     // It may become the primary, so writers must be able to reach it.
-    bool needs_routes() const { return !is_copy() && !nofailover; }
+    bool needs_routes() const { return can_lead() && !nofailover; }
     bool operator==(const Node&) const = default;
 };
 
 struct Witness {
     NodeName name;
     Conninfo conninfo;
+    std::string site{};
+    bool passive = false;
     bool operator==(const Witness&) const = default;
 };
 
@@ -44,6 +50,7 @@ struct Pooler {
     NodeName name;
     Conninfo conninfo;
     bool of_cluster = false;  // stored by `pgcm pooler add`, not in the file
+    std::string site{};
     bool operator==(const Pooler&) const = default;
 };
 
@@ -70,7 +77,7 @@ struct Network {
     std::string interface;
     Command command;                    // server.commands.network is always the same one
     std::vector<std::string> arbiters;  // "host:port"
-    std::string virtual_ip{};           // an address for the primary's host; empty: none
+    std::string virtual_ip{};           // for the primary's host: an address, or "a=ADDRESS,b=ADDRESS" by site
     bool operator==(const Network&) const = default;
 };
 
@@ -142,6 +149,12 @@ struct Config {
     int leaders() const;
     // How many of those a commit may wait for.
     int synchronous_nodes() const;
+    int voting_witnesses() const;
+    // All nodes of that site are passive, and it has some.
+    bool is_passive_site(const std::string& site) const;
+    // The virtual IP address of that site, or of the local node's; empty: it has none.
+    std::string virtual_ip_in(const std::string& site) const;
+    std::string local_virtual_ip() const;
     // The conninfo by which this host reaches the node or the witness: for the local node its
     // local_conninfo, where there is one, and what that leaves open from its conninfo; dbname where it is not given;
     // application_name always "pgcm/<local>", by which a holder of the lease is known ("pgcm" without a local node).
@@ -153,5 +166,8 @@ struct Config {
 
 // conninfo with local_conninfo laid over it; as conninfo where there is none.
 Conninfo local_reach(const Node& node);
+
+// Error: usage, no node is in that site.
+Result<void> check_site_exists(const Config& config, const std::string& site);
 
 }  // namespace pgcm::config

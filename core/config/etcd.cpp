@@ -105,7 +105,7 @@ std::vector<std::string> split_etcd_endpoints(const std::vector<std::string>& te
 int intended_etcd_votes(const Config& config) {
     if (config.lease.etcd.endpoints.empty()) return 0;
 
-    const auto others = std::ranges::count(config.nodes, true, &Node::votes) + std::ssize(config.witnesses);
+    const auto others = std::ranges::count_if(config.nodes, &Node::is_voter) + config.voting_witnesses();
     return std::max(static_cast<int>(others) - 1, 1);
 }
 

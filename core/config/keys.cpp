@@ -32,12 +32,15 @@ void list_members(Keys& keys, Config& config) {
         keys.rare_text("slot", node.slot);
         keys.rare_text("maintenance", node.maintenance);
         keys.rare_text("tags", node.tags);
+        keys.rare_flag("passive", node.passive);
     }
     config.witnesses.resize(keys.count("witness", config.witnesses.size()));
     for (std::size_t i = 0; i < config.witnesses.size(); ++i) {
         keys.section("witness", i);
         keys.name("name", config.witnesses[i].name);
         keys.conninfo("conninfo", config.witnesses[i].conninfo);
+        keys.rare_text("site", config.witnesses[i].site);
+        keys.rare_flag("passive", config.witnesses[i].passive);
     }
 }
 
@@ -47,6 +50,7 @@ void list_poolers(Keys& keys, std::vector<Pooler>& poolers) {
         keys.section("pooler", i);
         keys.name("name", poolers[i].name);
         keys.conninfo("conninfo", poolers[i].conninfo);
+        keys.rare_text("site", poolers[i].site);
     }
 }
 
@@ -81,6 +85,7 @@ void list_rules(Keys& keys, Config& config) {
     keys.one_of("quorum", policy.quorum);
     keys.one_of("on_crash", policy.on_crash);
     keys.size("max_lag", policy.max_lag_bytes);
+    keys.flag("await_passive", policy.awaits_passive_site);
     keys.section("lease");
     keys.duration("ttl", config.lease.ttl, 0ms, hours{1});
     keys.duration("fence_margin", config.lease.fence_margin, 1ms, hours{1});

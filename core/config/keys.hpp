@@ -23,6 +23,7 @@ class Keys {
     virtual void path(std::string_view key, std::string& value) { text(key, value); }  // absolute, or ""
     virtual void token(std::string_view key, std::string& value) = 0;                  // a secret
     virtual void flag(std::string_view key, bool& value) = 0;
+    virtual void rare_flag(std::string_view key, bool& value) { flag(key, value); }  // as rare_text()
     virtual void number(std::string_view key, int& value, int least, int most) = 0;
     virtual void duration(std::string_view key, milliseconds& value, milliseconds least, milliseconds most) = 0;
     virtual void size(std::string_view key, std::optional<std::uint64_t>& bytes) = 0;  // "none" for no value

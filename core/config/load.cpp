@@ -15,6 +15,23 @@
 namespace pgcm::config {
 namespace {
 
+std::vector<SiteMember> site_members_of(const Config& config) {
+    std::vector<SiteMember> members;
+    for (const auto& node : config.nodes)
+        members.push_back({.name = node.name,
+                           .site = node.site,
+                           .is_passive = node.passive,
+                           .votes = node.votes,
+                           .leads = node.can_lead(),
+                           .is_eligible = node.needs_routes() && node.maintenance.empty()});
+    for (const auto& witness : config.witnesses)
+        members.push_back(
+            {.name = witness.name, .site = witness.site, .is_passive = witness.passive, .is_witness = true});
+
+    if (std::ranges::none_of(members, &SiteMember::is_passive)) members.clear();
+    return members;
+}
+
 // The policy's copies of what stands elsewhere in the Config.
 void fill_policy(Config& config) {
     auto& policy = config.policy;
@@ -29,7 +46,9 @@ void fill_policy(Config& config) {
     policy.lease_ttl = config.lease.ttl;
     policy.fence_margin = config.lease.fence_margin;
     policy.trust_refused = config.lease.trust_refused;
-    for (const auto& witness : config.witnesses) policy.witnesses.push_back(witness.name);
+    policy.site_members = site_members_of(config);
+    for (const auto& witness : config.witnesses)
+        if (!witness.passive) policy.witnesses.push_back(witness.name);
     std::ranges::copy(etcd_voters(config), std::back_inserter(policy.witnesses));
     // sync.mode = "off" would not do: it leaves in synchronous_standby_names whatever is there.
     const bool is_async =
@@ -56,7 +75,7 @@ void fill_policy(Config& config) {
         }
         entry.nofailover = true;
         entry.synchronous = false;
-        entry.votes = node.votes;
+        entry.votes = node.is_voter();
         if (!node.follows.empty()) entry.follows = NodeName::make(node.follows).value();  // validated
         entry.delay = node.delay;
         policy.copies.push_back(std::move(entry));

@@ -92,27 +92,34 @@ Membership without_defaults(Membership members) {
 }
 
 Result<Membership> altered(Membership members, const NodeName& node, const std::vector<std::string>& keys) {
-    const std::string header = "[[node]]\nname = " + toml_readable(node.str()) + "\n";
-    const auto begin = members.toml.find(header);
+    const auto name_line = "\nname = " + toml_readable(node.str()) + "\n";
+    const bool is_witness = members.toml.find("[[witness]]" + name_line) != std::string::npos;
+    const std::string header = is_witness ? "[[witness]]" : "[[node]]";
+    const auto begin = members.toml.find(header + name_line);
     if (begin == std::string::npos)
         return fail(ErrorCode::usage, node.str() + " is not a node of the cluster", "`pgcm status` lists them");
     const auto end = std::min(members.toml.find("\n[[", begin), members.toml.size() - 1) + 1;
     auto section = members.toml.substr(begin, end - begin);
-    const auto known = std::ranges::find(known_sections(), "[[node]]", &SectionKeys::header)->keys;
+    auto known = std::ranges::find(known_sections(), header, &SectionKeys::header)->keys;
+    if (is_witness) std::erase(known, "conninfo");  // another server would be another voter
     for (const auto& text : keys) {
         const auto key = text.substr(0, text.find('='));
         const auto value = text.substr(std::min(key.size() + 1, text.size()));
         const bool is_known = std::ranges::count(known, key) > 0;
+        if (is_witness && !is_known)
+            return fail(ErrorCode::usage, node.str() + " is a witness, of which only site and passive can be altered",
+                        "use `pgcm witness remove` and `pgcm witness add`");
         if (key == text || key == "name" || !is_known) {
             const auto elsewhere = is_known ? std::nullopt : how_to_set(key, value);
             return fail(ErrorCode::usage,
-                        "invalid argument " + toml_string(text) + ": expected KEY=VALUE with a key of [[node]]",
+                        "invalid argument " + toml_string(text) + ": expected KEY=VALUE with a key of " + header,
                         elsewhere.value_or("for example priority=200; pgcm.toml(5) lists the keys"));
         }
         const auto prefix = "\n" + key + " = ";
         const auto old = section.find(prefix);
-        // The present value shows the type of the key; only strings can be absent.
-        const bool is_string = old == std::string::npos || section.find_first_of("\"'", old) == old + prefix.size();
+        // The present value shows the type of the key; only strings and this flag can be absent.
+        const bool is_string =
+            old == std::string::npos ? key != "passive" : section.find_first_of("\"'", old) == old + prefix.size();
         const auto line = key + " = " + (!is_string && is_toml_literal(value) ? value : toml_readable(value)) + "\n";
         if (old == std::string::npos)
             section += line;

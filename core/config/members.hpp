@@ -34,7 +34,8 @@ std::optional<Membership> read_setting(std::string_view text);
 // users of the database could read in the catalog.
 Result<Membership> members_of(const Config& config, Edition edition);
 
-// With other values for the keys of a node, each as "priority=200". Error: usage, there is no such node or key.
+// With other values for the keys of a node or a witness, each as "priority=200". Error: usage, there is no such node or
+// key.
 Result<Membership> altered(Membership members, const NodeName& node, const std::vector<std::string>& keys);
 
 // Without the keys of [[node]] that have their default value.

@@ -71,12 +71,16 @@ Transition read_transition(const nlohmann::json& value) {
 // Of a witness or a pooler.
 template <class Server>
 nlohmann::json server_json(const Server& server) {
-    return {{"name", server.name.str()}, {"conninfo", server.conninfo.str()}};
+    nlohmann::json json{{"name", server.name.str()}, {"conninfo", server.conninfo.str()}};
+    if (!server.site.empty()) json["site"] = server.site;
+    return json;
 }
 
 template <class Server>
 Server read_server(const nlohmann::json& value) {
-    return {read_member_name(value.at("name")), Conninfo::parse(value.at("conninfo").get<std::string>()).value()};
+    return {.name = read_member_name(value.at("name")),
+            .conninfo = Conninfo::parse(value.at("conninfo").get<std::string>()).value(),
+            .site = value.value("site", "")};
 }
 
 std::vector<Pooler> read_poolers(const nlohmann::json& values) {

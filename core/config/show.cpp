@@ -53,6 +53,11 @@ class Shown : public Keys {
         text(key, mask);
     }
     void flag(std::string_view key, bool& value) override { add(key, value ? "true" : "false", value); }
+    void rare_flag(std::string_view key, bool& value) override {
+        if (value) return flag(key, value);
+        add_some(key, std::nullopt);
+        (*section_)[std::string{key}] = false;
+    }
     void number(std::string_view key, int& value, int, int) override { add(key, std::to_string(value), value); }
     void duration(std::string_view key, milliseconds& value, milliseconds, milliseconds) override {
         add(key, toml_readable(print_duration(value)), value.count(), "_ms");

@@ -34,8 +34,7 @@ std::vector<Voter> voters_of(const Config& config) {
 }
 
 std::ptrdiff_t count_voters(const Config& config) {
-    return std::count_if(config.nodes.begin(), config.nodes.end(), [](const Node& node) { return node.votes; }) +
-           std::ssize(config.witnesses) + config.lease.etcd.votes;
+    return std::ranges::count_if(config.nodes, &Node::is_voter) + config.voting_witnesses() + config.lease.etcd.votes;
 }
 
 // libpq looks at ports only when it connects; empty when they are right.
@@ -173,6 +172,21 @@ void find_local_node(Reader& reader, Config& config, const HostIdentity& around)
         reader.fail("cluster.local", wrong + " is not a node", fmt::format("the nodes are {}", fmt::join(names, ", ")));
 }
 
+// The site tells which members become active together.
+void validate_sites(Reader& reader, const Config& config) {
+    for (std::size_t i = 0; i < config.witnesses.size(); ++i)
+        if (config.witnesses[i].passive && config.witnesses[i].site.empty())
+            reader.fail("witness.passive", "needs a site", "set witness.site too", i);
+
+    if (std::ranges::none_of(config.nodes, &Node::passive) && std::ranges::none_of(config.witnesses, &Witness::passive))
+        return;
+    for (std::size_t i = 0; i < config.nodes.size(); ++i)
+        if (const auto& name = config.nodes[i].name.str(); config.nodes[i].site.empty())
+            reader.fail(
+                "node.site", name + " has none, and a cluster with passive members needs that of each node",
+                fmt::format("for a member: pgcm alter {} site=NAME; for a new host: pgcm join --site NAME", name), i);
+}
+
 // [cluster], [[node]] and [[witness]].
 void validate_members(Reader& reader, Config& config, const HostIdentity& around) {
     if (config.cluster.empty())
@@ -196,13 +210,15 @@ void validate_members(Reader& reader, Config& config, const HostIdentity& around
     }
     if (!config.nodes.empty() && config.leaders() == 0)
         reader.fail("node.votes", "no node can be primary",
-                    "one at least needs votes = true, and neither follows nor delay");
+                    "one at least needs votes = true, and none of follows, delay and passive");
+    validate_sites(reader, config);
     find_local_node(reader, config, around);
 }
 
 void validate_poolers(Reader& reader, const std::vector<Pooler>& poolers) {
     for (std::size_t i = 0; i < poolers.size(); ++i) {
-        const auto& [name, conninfo, of_cluster] = poolers[i];
+        const auto& name = poolers[i].name;
+        const auto& conninfo = poolers[i].conninfo;
         if (name.str().empty()) reader.fail("pooler.name", "is missing", "each pooler needs a unique name", i);
         if (std::ranges::count(poolers, name, &Pooler::name) > 1)
             reader.fail("pooler.name", "two poolers are called " + toml_string(name.str()),
@@ -221,7 +237,7 @@ void derive_sync(const Reader& reader, Config& config) {
     const int nodes = config.synchronous_nodes();
     const bool is_adaptive = config.durability == Durability::adaptive;
     if (!reader.given("sync.strict")) {
-        const bool has_third_vote = !config.witnesses.empty() || !etcd_voters(config).empty();
+        const bool has_third_vote = config.voting_witnesses() > 0 || !etcd_voters(config).empty();
         policy.sync_adaptive =
             is_adaptive && nodes == 2 && config.leaders() == 2 && has_third_vote && policy.quorum == Quorum::majority;
         policy.sync_strict = ((is_adaptive || config.durability == Durability::automatic) && nodes >= 3) ||
@@ -388,10 +404,7 @@ void validate_network(Reader& reader, Network& network, Commands& commands) {
     commands.network = network.command;
 }
 
-void validate_virtual_ip(Reader& reader, Config& config) {
-    auto& text = config.network.virtual_ip;
-    if (text.empty()) return;
-
+void validate_virtual_address(Reader& reader, const Config& config, std::string& text) {
     boost::system::error_code invalid;
     const auto address = boost::asio::ip::make_address(text, invalid);
     if (invalid || address.is_unspecified() || address.is_multicast() || address.is_loopback() ||
@@ -403,6 +416,23 @@ void validate_virtual_ip(Reader& reader, Config& config) {
     for (const auto& node : config.nodes)
         if (std::ranges::count(node.conninfo.addresses(), text, &Address::host) > 0)
             reader.fail("network.virtual_ip", "is the address of node " + node.name.str(), "choose an unused address");
+}
+
+// A site need not have a node yet.
+void validate_virtual_ip(Reader& reader, Config& config) {
+    auto& text = config.network.virtual_ip;
+    if (text.empty()) return;
+    if (text.find('=') == std::string::npos) return validate_virtual_address(reader, config, text);
+
+    auto addresses = parse_tags(text);
+    if (!addresses)
+        return reader.fail("network.virtual_ip", "must be SITE=ADDRESS pairs with commas between them, each site once",
+                           "for example: \"a=10.0.0.9,b=10.1.0.9\"");
+    text.clear();
+    for (auto& [site, address] : *addresses) {
+        validate_virtual_address(reader, config, address);
+        text += fmt::format("{}{}={}", text.empty() ? "" : ",", site, address);
+    }
 }
 
 std::string wrong_listen(std::string_view text) {

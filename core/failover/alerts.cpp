@@ -12,7 +12,11 @@
 #include "failover/proxy_vote.hpp"
 #include "failover/readiness.hpp"
 #include "failover/rules.hpp"
+#include "failover/site_lag.hpp"
+#include "failover/sites.hpp"
 #include "failover/sync_names.hpp"
+#include "model/login.hpp"
+#include "model/relay.hpp"
 #include "model/slot_copies.hpp"
 #include "model/slot_names.hpp"
 
@@ -121,6 +125,7 @@ class Assessment {
         host();
         sick();
         for (auto& alert : assess_readiness(view_, policy_)) alerts_.push_back(std::move(alert));
+        for (auto& alert : assess_sites(view_, policy_, limits_.lag_bytes)) alerts_.push_back(std::move(alert));
         if (auto pause = paused(view_, {})) raise(AlertCode::paused, Severity::notice, {}, std::move(pause->facts));
         std::ranges::stable_sort(alerts_, [](const Alert& a, const Alert& b) { return a.severity > b.severity; });
         for (auto& alert : alerts_) alert.instance = policy_.instance;
@@ -164,6 +169,11 @@ class Assessment {
         if (source == nullptr || other_system(node, source->system_identifier)) return;
         const auto* copy = policy_.find_copy(node.node);
         const bool is_delayed = copy != nullptr && copy->delay > 0ms;
+        if (may_keep_lost_commits(node, view_, policy_)) {
+            const auto end = position(node);
+            return raise(AlertCode::commits_kept, Severity::warning, node.node,
+                         end ? Facts{{"lsn", to_string(*end)}} : Facts{});
+        }
         if (diverged(node, *source).value_or(false)) {
             Facts facts{{"timeline", to_string(*node.timeline)},
                         {"primary_timeline", to_string(*source->timeline)},
@@ -171,7 +181,7 @@ class Assessment {
             // Two promotions to one timeline: the numbers alone look right (FACTS.md 1).
             if (other_mark(node.mark, source->mark)) facts.push_back({"promotion", node.mark->id});
             raise(AlertCode::diverged, Severity::critical, node.node, std::move(facts));
-        } else if (!streams(node, copy != nullptr ? source_of(*copy, view_, *source) : *source, policy_) &&
+        } else if (!streams(node, copy != nullptr ? source_of(*copy, view_, *source, policy_) : *source, policy_) &&
                    !(is_delayed && node.replays_own_wal)) {
             Facts facts;
             if (node.upstream)
@@ -417,7 +427,13 @@ bool is_left_behind(const Slot& slot, const Observation& node, const View& view,
 }
 
 Alerts assess(const View& view, const Policy& policy, const Thresholds& thresholds) {
-    return Assessment(view, policy, thresholds).run();
+    auto alerts = Assessment(view, policy, thresholds).run();
+    if (!std::ranges::all_of(view.nodes, rejects_login)) return alerts;
+
+    for (auto& alert : alerts)
+        if (alert.code == AlertCode::no_primary || alert.code == AlertCode::node_unreachable)
+            alert.facts.push_back({"login_failed", true});
+    return alerts;
 }
 
 bool is_caused_by_reload(AlertCode code) {

@@ -8,6 +8,7 @@
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
 #include "failover/service.hpp"
+#include "failover/sites.hpp"
 #include "failover/sync_names.hpp"
 #include "model/request_expiry.hpp"
 
@@ -149,12 +150,26 @@ void decide_paused(DecisionContext& context, Reason pause) {
 
 // The cluster was recovered without this node's knowledge. A lease or promises from other dropped hosts are void, so
 // the node gives up its votes and does nothing until its agent has read the membership.
-void yield_to_recovery(DecisionContext& context, const Observation& survivor) {
-    context.say(Rule::members_changed, context.local.node, {{"members", to_string(survivor.members)}});
+void yield_to_recovery(DecisionContext& context, Edition recovered) {
+    context.say(Rule::members_changed, context.local.node, {{"members", to_string(recovered)}});
+    context.decision.says.site_is_active = false;
     if (!context.state.serving_since || !context.policy.managed) return;
 
     context.act(ActionKind::fence, context.local.node);
     context.decision.fence_at = context.view.at;
+}
+
+// The rest of a site that was taken over must not elect a successor to the primary that is fenced here.
+bool yields_to_recovery(DecisionContext& context) {
+    const auto known = std::max(context.policy.members, context.local.members);
+    const auto* survivor = recovery_after(known, context.view);
+    const auto recovered =
+        survivor != nullptr ? survivor->members : reported_takeover(known, context.view, context.policy);
+    if (!recovered) return false;
+
+    yield_to_recovery(context, *recovered);
+    if (survivor != nullptr && context.policy.has_passive_members()) context.decision.says.above = recovered->term;
+    return true;
 }
 
 }  // namespace
@@ -176,11 +191,11 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
     }
     const auto system = cluster_system(view, state.system_identifier);
     DecisionContext context{view, state, policy, *local, leading(view, state, policy), {}};
-    if (!is_copy(context)) say_word(context);
-    if (const auto* survivor = recovery_after(std::max(policy.members, local->members), view)) {
-        yield_to_recovery(context, *survivor);
-        return std::move(context.decision);
+    if (!is_copy(context)) {
+        say_word(context);
+        context.decision.says.site_is_active = knows_site_is_active(view, state, policy);
     }
+    if (yields_to_recovery(context)) return std::move(context.decision);
     if (fences(context)) return std::move(context.decision);
     if (state.operation) {
         context.say(Rule::operation_running, view.local, {{"operation", *state.operation}});
@@ -212,6 +227,7 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
         (local->role == Role::primary ? decide_promoted_copy : decide_copy)(context);
     else
         (local->role == Role::primary ? decide_primary : decide_standby)(context);
+    keep_lost_commits(context);
     std::erase_if(context.decision.actions, [&](const Action& action) {
         return action.kind != ActionKind::fence && action.kind != ActionKind::switchover &&
                waits_after_failure(context, action.kind);

@@ -1,6 +1,7 @@
 // What the agent of a copy decides: its server follows, and never leads.
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
+#include "model/relay.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -20,8 +21,9 @@ void follow_relay(DecisionContext& context, const Observation& relay, const Obse
     if (streams(local, relay, policy)) return context.say(Rule::follows, relay.node);
     if (state.parted_from == relay.node) return follow_primary(context, primary);
     // The relay need not have what the primary keeps for a copy that is far behind.
-    constexpr std::uint64_t near = 16ULL << 20U;
-    const bool is_near = bytes_between(position(local).value_or(Lsn{}), primary.written.value_or(Lsn{})) <= near;
+    const auto& ahead = policy.is_passive(local.node) ? relay : primary;
+    const bool is_near =
+        bytes_between(position(local).value_or(Lsn{}), position(ahead).value_or(Lsn{})) <= most_relay_lag_bytes;
     if (streams(local, primary, policy) && !is_near) return context.say(Rule::follows, primary.node);
     const auto began = state.not_following_since.value_or(view.at);
     const bool points = points_at(local, *policy.find(relay.node));
@@ -31,6 +33,25 @@ void follow_relay(DecisionContext& context, const Observation& relay, const Obse
     const auto& next = points ? primary : relay;
     context.say(Rule::follows_wrong_node, local.node, {{"to", next.node.str()}});
     context.act(ActionKind::follow, next.node);
+}
+
+// A relay that restarts, or has yet to turn to a new primary, is no reason to stream from elsewhere.
+bool waits_for_relay(DecisionContext& context, const NodePolicy& copy, const Observation& primary) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (streams(local, primary, policy)) return false;
+
+    const auto relays = relays_of(copy, view, primary, policy);
+    if (relays.empty() && (!copy.follows || copy.follows == primary.node)) return false;
+    const auto patience = relays.empty() ? 2 * policy.scan_period + policy.probe_timeout : policy.follow_check_after;
+    const auto until = state.not_following_since.value_or(view.at) + patience;
+    if (view.at >= until || (!relays.empty() && diverged(local, primary) == true)) return false;
+
+    context.look_again(until);
+    if (relays.empty())
+        context.say(Rule::not_accepting, copy.follows);
+    else
+        context.say(Rule::not_streaming_yet, relays.front()->node);
+    return true;
 }
 
 }  // namespace
@@ -44,20 +65,19 @@ void decide_copy(DecisionContext& context) {
     const auto& primary = *serving.front();
     // After a start it asks nobody for WAL before it has replayed its own, which takes as long as the delay.
     if (copy.delay > 0ms && local.replays_own_wal) return context.say(Rule::replay_delayed, local.node);
-    const auto& source = source_of(copy, view, primary);
+    const auto& source = source_of(copy, view, primary, policy);
     if (&source != &primary) return follow_relay(context, source, primary);
-    const bool lost_relay = copy.follows && copy.follows != primary.node && !streams(local, primary, policy);
-    // A restart is no reason to stream from elsewhere.
-    const auto until = state.not_following_since.value_or(view.at) + 2 * policy.scan_period + policy.probe_timeout;
-    if (lost_relay && view.at < until) {
-        context.look_again(until);
-        return context.say(Rule::not_accepting, copy.follows);
-    }
-    follow_primary(context, primary);
+    if (!waits_for_relay(context, copy, primary)) follow_primary(context, primary);
 }
 
 void decide_promoted_copy(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
+    // The primary of the site that was taken over; its rejoin may be refused for good.
+    if (state.predates_recovery && policy.managed) {
+        context.say(Rule::members_changed, local.node, {{"members", to_string(policy.members)}});
+        context.decision.fence_at = view.at;
+        return context.act(ActionKind::fence, local.node);
+    }
     if (serving.size() != 1 || !policy.managed) return context.say(Rule::conflict_manual, local.node);
     const auto& primary = serving.front()->node;
     const auto until = state.serving_since.value_or(view.at) + policy.conflict_after;

@@ -319,7 +319,7 @@ void start_former_primary(DecisionContext& context) {
         context.say(Rule::older_than_last_seen, local.node, std::move(facts));
         return context.act(ActionKind::start_as_standby, local.node);
     }
-    if (hands_over(context) || lets_others_start(context)) return;
+    if (waits_for_other_site(context) || hands_over(context) || lets_others_start(context)) return;
     context.say(Rule::start_primary, local.node);
     context.act(ActionKind::start, local.node);
 }

@@ -159,8 +159,8 @@ bool fences_unleased(DecisionContext& context) {
         return true;
     }
     context.wait(Rule::lease_sought, until, vote_facts(context));
+    wish(context, waits_for_other_site(context) ? LeaseWishKind::none : LeaseWishKind::keep);
     context.decision.fence_at = until;
-    wish(context, LeaseWishKind::keep);
     return false;
 }
 

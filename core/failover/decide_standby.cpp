@@ -7,6 +7,7 @@
 #include "failover/elect.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
+#include "failover/sites.hpp"
 #include "failover/switchover_cascade.hpp"
 #include "failover/sync_names.hpp"
 
@@ -120,7 +121,9 @@ void leave_history(DecisionContext& context, const Observation& primary) {
     // that is for a person.
     // A timeline that the node began by itself is discarded too: it would win the next election.
     const bool promoted_itself = state.promoted_itself && state.promoted_itself == local.timeline;
-    const bool newer = local.timeline > primary.timeline && !promoted_itself;
+    // After a takeover, keep_lost_commits() decides.
+    const bool newer =
+        local.timeline > primary.timeline && !promoted_itself && !predates_takeover(local, primary, policy);
     if (!policy.managed || (newer && !was_elected_with_all_commits(context, primary))) return;
     if (!leads_by_lease(context, primary))
         context.say(Rule::primary_without_lease, primary.node);
@@ -343,6 +346,7 @@ void decide_standby(DecisionContext& context) {
     if (context.serving.size() > 1)
         return context.say(Rule::many_primaries, {}, {{"count", std::ssize(context.serving)}});
     const bool ready = keep_standby_ready(context);
+    if (context.serving.empty() && waits_for_other_site(context)) return;
     if (context.serving.empty() && context.state.by_promises) return elect_by_promises(context, ready);
     if (context.serving.empty()) return without_primary(context, ready);
 

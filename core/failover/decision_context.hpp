@@ -110,6 +110,13 @@ bool is_source_without_marker(const DecisionContext& context, const Progress& ow
 // Catches up with an unusable data directory. Returns true if the repair continues.
 bool continue_repair_from_standby(DecisionContext& context);
 
+// --- passive members (sites.cpp)
+
+// True, and said as a reason, while another site may have taken over.
+bool waits_for_other_site(DecisionContext& context);
+// Comes after all other rules, whichever of them wants a rejoin: that must not discard the last copy of a commit.
+void keep_lost_commits(DecisionContext& context);
+
 // Fences a running rejoin whose source is no longer the primary (repair.cpp).
 void abandon_hopeless_rejoin(DecisionContext& context);
 // Both return true if they decided on an action (stuck_server.cpp).

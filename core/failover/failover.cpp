@@ -2,10 +2,12 @@
 
 #include "failover/decide.hpp"
 #include "failover/invariants.hpp"
+#include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
 #include "failover/repair.hpp"
 #include "failover/rules.hpp"
 #include "failover/service.hpp"
+#include "failover/sites.hpp"
 #include "failover/standby_repair.hpp"
 #include "failover/update_state.hpp"
 
@@ -276,10 +278,15 @@ void Failover::say(const Word& word, BootTime now, Output& out) {
     const auto before = std::exchange(said_, word);
     remark_ = remark_of(policy_, word);
     const auto news = [](const Word& status) {
-        return std::tuple{status.misses,     status.promoting,
-                          status.promise,    status.reached.has_value(),
-                          status.repairing,  status.proxy_request.has_value(),
-                          status.proxy_vote, status.record};
+        return std::tuple{status.misses,
+                          status.promoting,
+                          status.promise,
+                          status.reached.has_value(),
+                          status.repairing,
+                          status.proxy_request.has_value(),
+                          status.proxy_vote,
+                          status.record,
+                          status.above / recovery_term_step};
     };
     if (news(word) != news(before)) look(now, out);
 }
@@ -408,6 +415,8 @@ void Failover::end(const Action& action, const std::optional<Error>& error, Boot
     } else if (error->code == ErrorCode::parted && action.kind == ActionKind::follow &&
                state_.parted_from != action.node) {
         state_.parted_from = action.node;
+    } else if (error->code == ErrorCode::parted && action.value == unless_it_has_commits) {
+        state_.has_lost_commits = true;
     } else if (error->code != ErrorCode::interrupted) {
         hold_back(name, error->what, now);
     }

@@ -4,6 +4,7 @@
 
 #include "failover/lease_validity.hpp"
 #include "failover/promises.hpp"
+#include "failover/sites.hpp"
 #include "failover/sync_record.hpp"
 #include "model/assert.hpp"
 
@@ -55,6 +56,11 @@ void assert_invariants(const View& view, const State& state, const Policy& polic
     if (decides_to(decision, ActionKind::start) && view.host->directory_role == DataDirectoryRole::primary)
         assert_leased(view, policy, decision);
     assert_promises(view, state, decision);
+
+    // PROTOCOL.md, "Sites".
+    const bool asks_for_promises = decision.promises && decision.promises->to == view.local;
+    PGCM_ASSERT(!(asks_for_promises || decides_to(decision, ActionKind::promote)) ||
+                !awaited_site(view, state, policy));
 
     // PROTOCOL.md, "Two nodes and a third vote".
     const bool stops_waiting =

@@ -5,11 +5,13 @@
 #include "failover/promises.hpp"
 #include "failover/service.hpp"
 #include "failover/sickness.hpp"
+#include "failover/sites.hpp"
 #include "failover/standby_repair.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
 #include "model/decision.hpp"
+#include "model/relay.hpp"
 #include "model/request_expiry.hpp"
 
 namespace pgcm::failover {
@@ -127,7 +129,7 @@ void look_at_local(State& state, const View& view, const Policy& policy,
         state.found_since.reset();
     const auto follows = [&](const Observation& primary) {
         const auto* copy = policy.find_copy(local->node);
-        return streams(*local, copy != nullptr ? source_of(*copy, view, primary) : primary, policy);
+        return streams(*local, copy != nullptr ? source_of(*copy, view, primary, policy) : primary, policy);
     };
     since(state.not_following_since,
           accepts_as(Role::standby, *local) && serving.size() == 1 && !follows(*serving.front()), view.at);
@@ -296,6 +298,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     since(state.agentless_since, view.voters(), has_no_agent, view.at);
 
     track_lockout(state, view, policy);
+    track_sites(state, view, policy);
     state.pause = pause_of(view, state.pause);
     since(state.no_primary_since, serving.empty(), view.at);
     since(state.conflict_since, serving.size() > 1, view.at);
@@ -333,6 +336,7 @@ State durable_part(const State& state) {
     kept.sync_record = state.sync_record;
     kept.record_keeper = state.record_keeper;
     kept.memory_lost = state.memory_lost;
+    kept.predates_recovery = state.predates_recovery;
     return kept;
 }
 

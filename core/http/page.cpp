@@ -19,7 +19,7 @@ std::string_view tone_of(Severity severity) {
     return severity == Severity::notice ? "note" : severity == Severity::warning ? "warn" : "bad";
 }
 
-std::string row(const output::StatusRow& node) {
+std::string row(const output::StatusRow& node, const std::string& site) {
     const std::pair<std::string_view, std::string_view> cells[] = {
         {"Role", name_of(node.role)},
         {"State", node.state},
@@ -29,8 +29,8 @@ std::string row(const output::StatusRow& node) {
         {"Sync", node.sync},
         {"Follows", node.follows},
     };
-    std::string html =
-        fmt::format("<tr class=\"{}\"><th scope=\"row\">{}</th>", name_of(node.role), escape_html(node.name.str()));
+    std::string html = fmt::format("<tr class=\"{}\"><th scope=\"row\">{}</th>", name_of(node.role),
+                                   escape_html(node.name.str() + (site.empty() ? "" : " (" + site + ")")));
     for (const auto& [label, value] : cells)  // the label is for narrow screens, where the table has no head
         html += fmt::format("<td data-label=\"{}\">{}</td>", label, value.empty() ? "–" : escape_html(value));
     return html + "</tr>\n";
@@ -82,7 +82,8 @@ Gaps gaps_of(const Published& snapshot, BootTime now) {
     for (const auto& alert : output::known_alerts(seen.alerts, seen.view, seen.verdict))
         gaps["alerts"] += fmt::format("<li class=\"{}\"><strong>{}</strong> {}</li>\n", tone_of(alert.severity),
                                       name_of(alert.severity), escape_html(output::words(alert)));
-    for (const auto& node : snapshot.rows()) gaps["rows"] += row(node);
+    for (const auto& node : snapshot.rows())
+        gaps["rows"] += row(node, seen.policy ? output::site_text(node.name, *seen.policy) : "");
     gaps["decision"] = decision_html(seen.decision);
     return gaps;
 }

@@ -79,6 +79,10 @@ enum class AlertCode {
     old_data_kept,
     change_unfinished,
     not_routed,
+    site_behind,
+    site_awaited,
+    commits_kept,
+    site_split,
 };
 
 // notice: worth telling, the cluster is healthy; warning: degraded; critical: no service, or data at risk.

@@ -106,6 +106,8 @@ enum class Rule {
     replay_stalled,
     libraries_differ,
     not_routed,
+    site_awaited,
+    commits_kept,
     local_unknown,
     data_directory_missing,
     broken_by_rewind,

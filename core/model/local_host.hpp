@@ -36,6 +36,7 @@ struct LocalHost {
     std::optional<Progress> acknowledged{};
     bool orphaned = false;                        // the postmaster is dead, and the processes that run are its backends
     std::optional<ServiceFault> service_fault{};  // of a server whose open sessions still answer
+    std::optional<BootTime> site_confirmed_at{};  // when the operator last said that no other site has taken over
     bool operator==(const LocalHost&) const = default;
 };
 

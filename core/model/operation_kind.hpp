@@ -11,7 +11,8 @@ enum class OperationKind {
     rollback,
     finish_upgrade,
     restore,
-    undo_restore
+    undo_restore,
+    site_switch,
 };
 
 constexpr bool is_of_upgrade(OperationKind kind) {

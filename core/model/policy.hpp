@@ -29,6 +29,19 @@ struct NodePolicy {
     bool operator==(const NodePolicy&) const = default;
 };
 
+// A node or a witness of a cluster that has passive members (PROTOCOL.md, "Sites").
+struct SiteMember {
+    NodeName name;
+    std::string site;
+    bool is_passive = false;
+    bool is_witness = false;
+    // What it is while it is active.
+    bool votes = true;
+    bool leads = false;        // it is neither a witness nor a non-promotable standby
+    bool is_eligible = false;  // nor has it nofailover
+    bool operator==(const SiteMember&) const = default;
+};
+
 struct Policy {
     std::string cluster;
     std::optional<NodeName> local;
@@ -72,6 +85,11 @@ struct Policy {
     // Strict with two nodes, but the primary continues alone once the first witness has recorded that.
     bool sync_adaptive = false;
     bool is_in_transition = false;  // by an intermediate version of the membership; no decision depends on it
+
+    // Empty unless one is passive. A passive node is among the copies, and a passive witness is not among the
+    // witnesses.
+    std::vector<SiteMember> site_members{};
+    bool awaits_passive_site = true;  // after a cold start, before any node leads
     bool operator==(const Policy&) const = default;
 
     // A node or a copy.
@@ -84,6 +102,16 @@ struct Policy {
         for (const auto& copy : copies)
             if (copy.name == name) return &copy;
         return nullptr;
+    }
+    bool has_passive_members() const { return !site_members.empty(); }
+    const SiteMember* find_site_member(const NodeName& name) const {
+        for (const auto& member : site_members)
+            if (member.name == name) return &member;
+        return nullptr;
+    }
+    bool is_passive(const NodeName& name) const {
+        const auto* member = find_site_member(name);
+        return member != nullptr && member->is_passive;
     }
     std::size_t voters() const { return voter_names().size(); }
     // The nodes, then the witnesses, then the copies that vote.

@@ -22,6 +22,7 @@ void read_flag(Word& word, std::string_view key) {
     if (key == "repairing") word.repairing = true;
     if (key == "no_majority") word.no_majority = true;
     if (key == "abstains") word.abstains = true;
+    if (key == "site_active") word.site_is_active = true;
     if (key == "record_fails") word.record_fails = true;
 }
 
@@ -85,6 +86,7 @@ std::string text_of(const Word& word) {
         text += fmt::format(" proxy_vote={}:{}:{}", vote->request.term, vote->request.at.count(), plain(vote->to));
     if (word.no_majority) text += " no_majority";
     if (word.abstains) text += " abstains";
+    if (word.site_is_active) text += " site_active";
     if (word.record) text += " record=" + to_string(*word.record);
     if (!word.keeper.empty()) text += " keeper=" + word.keeper;
     if (word.record_fails) text += " record_fails";

@@ -87,6 +87,7 @@ struct Word {
     std::string keeper{};       // of the sync record, as status_text::plain(); earlier releases use the first witness
     bool record_fails = false;  // it cannot read the sync record, or cannot write it
     std::optional<WallTime> stalls_end{};  // when its `stalls` are forgotten
+    bool site_is_active = false;           // it has evidence that no other site has taken over
     bool operator==(const Word&) const = default;
 };
 

@@ -3,7 +3,7 @@
 // the WAL that they retain is reported for the primary's slot.
 #include <algorithm>
 
-#include "model/view.hpp"
+#include "model/relay.hpp"
 
 namespace pgcm {
 
@@ -16,7 +16,7 @@ inline bool is_current_slot_copy(const Slot& slot, const Observation& node, cons
     for (const auto* group : {&policy.nodes, &policy.copies})
         for (const auto& member : *group)
             if (slot_name(policy.slot, member.name) == slot.name)
-                return member.follows != node.node && has_session(node, agent_session(node.node));
+                return !may_relay_to(node.node, member, policy) && has_session(node, agent_session(node.node));
 
     const auto serving = primaries(view, cluster_system(view));
     if (serving.size() != 1 || node.max_replication_slots == 0) return false;

@@ -134,6 +134,11 @@ struct State {
     std::optional<Lsn> stalled_replay;
     int follows_in_vain = 0;                       // that have succeeded since it last streamed
     std::optional<BootTime> standby_restarted_at;  // because it did not work
+
+    // Only in a cluster with passive members (failover/sites.hpp).
+    std::optional<BootTime> leader_seen_at;  // a primary with its lease
+    bool predates_recovery = false;          // durable: the local WAL lacks the promotion of the last recovery
+    bool has_lost_commits = false;           // a rejoin has found commits in it that the primary lacks
     bool operator==(const State&) const = default;
 };
 

@@ -109,12 +109,6 @@ const NodePolicy* upstream_of(const Observation& standby, const Policy& policy) 
     return nullptr;
 }
 
-const Observation& source_of(const NodePolicy& copy, const View& view, const Observation& primary) {
-    const auto* upstream = copy.follows ? view.find(*copy.follows) : nullptr;
-    const bool there = upstream != nullptr && accepts_as(Role::standby, *upstream);
-    return there && !other_system(*upstream, primary.system_identifier) ? *upstream : primary;
-}
-
 bool slot_is_lost(const Observation& standby, const Observation& primary, const Policy& policy) {
     const auto name = slot_name(policy.slot, standby.node);
     if (name.empty() || !primary.inventory) return false;

@@ -22,6 +22,7 @@ struct View {
     std::optional<OperationFile> operation;   // under way on the local node, or left there by one that was killed
     std::optional<PlannedSummary> planned{};  // an upgrade or a restore by this host's record, which needs no server
     Placement placement{};
+    std::vector<Observation> passive_witnesses{};  // have no vote, so no rule of failover looks at them
     bool operator==(const View&) const = default;
 
     // A node or a copy.
@@ -67,6 +68,8 @@ std::string clone_session(const NodeName& node);   // pg_basebackup, on the serv
 std::string rewind_session(const NodeName& node);  // pg_rewind, likewise
 // Begins that of the command that has the cluster's command lock. The rest describes the command.
 inline constexpr std::string_view command_session = "pgcm-lock/";
+// Of `pgcm recover`, on each survivor, from before its last check until the new membership is stored.
+inline constexpr std::string_view recovery_session = "pgcm-recover";
 // On the target of a switchover: the old primary's server is proven stopped, and the target has all of its WAL.
 std::string handover_session(const std::string& id);
 // The target of a switchover opens it on its own server, then looks for the handover session, then calls pg_promote.
@@ -100,8 +103,6 @@ bool points_at(const Observation& standby, const NodePolicy& node);
 bool receives_from(const Observation& standby, const NodePolicy& node);
 // The node that primary_conninfo points at; null when it is none of the cluster's.
 const NodePolicy* upstream_of(const Observation& standby, const Policy& policy);
-// Where a copy's WAL is to come from: the node that it follows, while that is an accepting standby; else the primary.
-const Observation& source_of(const NodePolicy& copy, const View& view, const Observation& primary);
 
 // By the primary's last inventory, the standby's slot does not serve it.
 // WAL that the slot kept is gone, and who left off there cannot go on (PostgreSQL 13 and later tell).

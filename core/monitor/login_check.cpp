@@ -16,10 +16,10 @@ constexpr milliseconds login_check_timeout = 5s;
 
 void LoginCheck::observe(const View& view) {
     for (const auto& node : config_.nodes)
-        if (node.name != config_.local && node.votes && is_due(*view.find(node.name), node_login_period))
+        if (node.name != config_.local && node.is_voter() && is_due(*view.find(node.name), node_login_period))
             begin(tests_[node.name], config_.reach(node));
     for (const auto& witness : config_.witnesses)
-        if (is_due(*view.find_voter(witness.name), witness_login_period))
+        if (!witness.passive && is_due(*view.find_voter(witness.name), witness_login_period))
             begin(tests_[witness.name], config_.reach(witness));
 }
 

@@ -45,11 +45,12 @@ std::vector<Target> targets(const config::Config& config, const std::vector<Node
     std::vector<Target> all;
     for (const auto& node : config.nodes)
         if (wanted(node.name))
-            all.push_back({node.name, reach(config, node, as), false, node.votes ? lock : std::nullopt, remark,
+            all.push_back({node.name, reach(config, node, as), false, node.is_voter() ? lock : std::nullopt, remark,
                            node.name == config.local, expiry,
                            min_probe_interval(config) / (node.name == config.local ? 8 : 1), !lock});
     for (const auto& witness : config.witnesses)
-        if (wanted(witness.name)) all.push_back({witness.name, config.reach(witness), true, lock});
+        if (wanted(witness.name))
+            all.push_back({witness.name, config.reach(witness), true, witness.passive ? std::nullopt : lock});
     return all;
 }
 
@@ -278,7 +279,8 @@ View Observer::view(std::optional<LocalHost> host) const {
         seen.no_vote = copy != nullptr && !copy->votes;
         (copy != nullptr ? view.copies : view.nodes).push_back(std::move(seen));
     }
-    view.witnesses = prober_.witnesses();
+    for (auto& seen : prober_.witnesses())
+        (config_.policy.is_passive(seen.node) ? view.passive_witnesses : view.witnesses).push_back(std::move(seen));
     view.placement = prober_.placement();
     view.host = std::move(host);
     if (as_ != As::command || !config_.local) return view;

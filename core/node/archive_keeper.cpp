@@ -45,6 +45,12 @@ void ArchiveKeeper::observe(const failover::Turn& turn, const Policy& policy) {
     if (turn.state.operation || is_candidate || has_voted || !idle_since_) idle_since_ = view.at;
     if (turn.state.operation || local == nullptr || local->reach != Reach::accepting) return;
 
+    // After a takeover, the archive's files could replace its own, and the other nodes must see where its WAL ends.
+    if (turn.state.predates_recovery && local->detached) {
+        if (view.at >= hold_again_at_) work_ = Work::hold;
+        return;
+    }
+
     if (is_position_hidden(*local, view.at) && serving.empty()) {
         work_ = Work::suspend;
         return;
@@ -91,6 +97,14 @@ boost::asio::awaitable<void> ArchiveKeeper::work(server::Site site, Log& log) {
         const auto outcome = co_await server::limit_archive(site, local, server::Restart::allowed);
         if (outcome && *outcome == server::ArchiveOutcome::restarted)
             log.say(Level::warning, "operation", std::string{server::describe(*outcome)});
+        co_return;
+    }
+
+    if (work == Work::hold) {
+        hold_again_at_ = site.server.data().clock().now() + site.command_timeout / 2;  // long before it expires
+        may_be_restricted_ = true;
+        if (const auto held = co_await server::suspend_restore(site, local); !held)
+            log.say(Level::warning, "operation", "could not suspend restore_command: " + held.error().what);
         co_return;
     }
 

@@ -19,7 +19,7 @@ class ArchiveKeeper {
     boost::asio::awaitable<void> work(server::Site site, Log& log);
 
   private:
-    enum class Work { none, limit, suspend, resume };
+    enum class Work { none, limit, suspend, hold, resume };
 
     bool is_position_hidden(const Observation& local, BootTime now);
 
@@ -29,7 +29,7 @@ class ArchiveKeeper {
     std::optional<Lsn> primary_reached_;
     std::optional<BootTime> primary_lost_at_, limited_for_;  // limited_for_: that loss has been dealt with
     std::optional<BootTime> idle_since_;                     // no operation has run, and none is about to
-    BootTime retry_at_{};
+    BootTime retry_at_{}, hold_again_at_{};
     std::optional<Lsn> replayed_;
     BootTime replay_moved_at_{};  // or the position was known, or a suspension was tried
 };

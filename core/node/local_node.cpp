@@ -10,6 +10,7 @@
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/repair.hpp"
+#include "failover/sites.hpp"
 #include "failover/standby_repair.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_record.hpp"
@@ -220,6 +221,7 @@ class LocalExecutor final : public ActionExecutor {
 
     // To spare the primary: a standby that streams from it, copies first.
     std::optional<postgres::Conninfo> copied_standby(const View& view) const {
+        if (auto near = local_node_.standby_in_passive_site(view)) return near;
         if (config_.server.source == CloneSource::primary) return std::nullopt;
         const auto serving = primaries(view, cluster_system(view));
         std::optional<postgres::Conninfo> found;
@@ -257,6 +259,7 @@ class LocalExecutor final : public ActionExecutor {
                                       copied_standby(view)};
         request.after_conflict = serves || cause == failover::lost_conflict;
         request.notes_acknowledged = true;
+        request.keeps_commits = cause == failover::unless_it_has_commits;
         const bool is_failed_standby = local != nullptr && local->reach != Reach::accepting && view.host &&
                                        !view.host->rewinding && view.host->directory_role == DataDirectoryRole::standby;
         request.keeps_old_data = is_failed_standby && !failover::has_current_standby(view, config_.policy);
@@ -513,6 +516,20 @@ std::vector<std::string> LocalNode::peer_slots(bool as_primary) const {
             slots.push_back(slot_name(config_.server.slot, node.name));
     }
     return slots;
+}
+
+std::optional<postgres::Conninfo> LocalNode::standby_in_passive_site(const View& view) const {
+    const auto& own = own_node(config_);
+    const auto serving = primaries(view, cluster_system(view));
+    if (!own.passive || serving.size() != 1) return std::nullopt;
+
+    for (const auto& node : config_.nodes) {
+        const auto* seen = view.find(node.name);
+        if (node.name == own.name || node.site != own.site || node.delay > 0ms || seen == nullptr) continue;
+        if (accepts_as(Role::standby, *seen) && streams(*seen, *serving.front(), config_.policy))
+            return config_.reach(node);
+    }
+    return std::nullopt;
 }
 
 server::Site LocalNode::site(postgres::Resolver& resolver) {

@@ -59,6 +59,8 @@ class LocalNode {
     asio::awaitable<Result<server::DiskUse>> try_disk();
     // This postmaster has ended and no process of the local server is left, as far as /proc shows.
     bool gone(int postmaster) const;
+    // The source of a passive node's clone that spares the link. Empty: there is none.
+    std::optional<postgres::Conninfo> standby_in_passive_site(const View& view) const;
     server::Site site(postgres::Resolver& resolver);
     std::unique_ptr<ActionExecutor> action_executor(postgres::Resolver& resolver);
     // Where an agent was killed between the two renames of a swap, puts the complete clone in its place. True: there

@@ -6,6 +6,7 @@
 #include "failover/update_state.hpp"
 #include "model/json_reader.hpp"
 #include "node/disk_writer.hpp"
+#include "os/clock.hpp"
 #include "os/files.hpp"
 #include "os/ownership.hpp"
 #include "os/server_processes.hpp"
@@ -77,8 +78,9 @@ Result<void> prepare_state_dir(const std::string& directory) {
                     "create it for the user that runs pgcm, or set [state] dir");
     }
     // Run as root, earlier releases created these files for root.
-    give_to_directory_owner(directory, {"watch.lock", "operation.lock", "state.json", "lease.json", "resumed.json",
-                                        "members.json", "operation.json", "journal.ndjson", "journal.ndjson.1"});
+    give_to_directory_owner(directory,
+                            {"watch.lock", "operation.lock", "state.json", "lease.json", "resumed.json", "site.json",
+                             "members.json", "operation.json", "journal.ndjson", "journal.ndjson.1"});
     return {};
 }
 
@@ -109,6 +111,8 @@ Remembered load_state(const std::string& directory, const std::string& boot) {
     // What an earlier agent was granted is in lease.json, with the server that it holds for.
     state->unleased_since.reset();
     state->found_since.reset();
+    // A container keeps the boot id of its host, and another site may have taken over while no agent ran.
+    state->leader_seen_at.reset();
     if (!same_boot) *state = failover::durable_part(*state);
     return {std::move(*state), {}};
 }
@@ -188,6 +192,24 @@ Result<void> write_resume_marker(const std::string& state_dir, const Pause& paus
     const nlohmann::ordered_json document{{"schema", "pgcm.resumed/1"},
                                           {"pause", read_ordered_json(postgres::pause_text(pause))}};
     return write_durably(state_dir + "/resumed.json", document.dump(2) + "\n");
+}
+
+// --- site.json
+
+std::optional<BootTime> read_site_confirmation(const std::string& state_dir) try {
+    const auto text = read_file(state_dir + "/site.json");
+    if (!text) return std::nullopt;
+    const auto document = read_ordered_json(*text);
+    if (document.at("schema") != "pgcm.site/1" || document.at("boot_id") != boot_id()) return std::nullopt;
+    return moment_of(document.at("confirmed_ns"));
+} catch (const nlohmann::json::exception&) {
+    return std::nullopt;
+}
+
+Result<void> write_site_confirmation(const std::string& state_dir, BootTime now) {
+    const ordered_json document{
+        {"schema", "pgcm.site/1"}, {"boot_id", boot_id()}, {"confirmed_ns", nanoseconds{now - boot_began}.count()}};
+    return write_durably(state_dir + "/site.json", document.dump(2) + "\n");
 }
 
 }  // namespace pgcm::node

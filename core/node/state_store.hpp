@@ -53,4 +53,10 @@ std::optional<WallTime> read_resume_marker(const std::string& state_dir);
 // Durable when it returns. Blocks.
 Result<void> write_resume_marker(const std::string& state_dir, const Pause& pause);
 
+// --- site.json: the operator has said that no other site has taken over
+
+// When that was; empty: not since the host has booted. Blocks.
+std::optional<BootTime> read_site_confirmation(const std::string& state_dir);
+Result<void> write_site_confirmation(const std::string& state_dir, BootTime now);
+
 }  // namespace pgcm::node

@@ -27,6 +27,8 @@ class StepReporter {
         for (std::size_t i = 0; i < operation.steps.size(); ++i) {
             const auto step = operation.steps[i].report();
             auto& last = reported_[i];
+            if (operation.goal && step.what != last.what) last = Step{};  // it was planned anew
+            if (operation.goal && step.state == StepState::planned) continue;
             if (step.state < last.state || (step.state == last.state && step.detail == last.detail)) continue;
             last = step;
             changed = true;
@@ -48,12 +50,21 @@ class StepReporter {
     std::vector<Step> reported_;
 };
 
+// A switch of sites promotes a node that was passive when this command read the membership.
+Result<NodeName> primary_of_any_site(const Cluster& cluster) {
+    auto primary = cluster.primary();
+    for (const auto& copy : cluster.view().copies)
+        if (!primary && accepts_as(Role::primary, copy) && cluster.config().policy.is_passive(copy.node))
+            return copy.node;
+    return primary;
+}
+
 // Probes only when the last primary no longer answers as one.
 Result<StoredOperation> read_from_primary(BlockingCluster& cluster) {
     const auto read = [&](const NodeName& primary) { return cluster.read_operation(primary); };
-    if (auto stored = cluster.primary().and_then(read)) return stored;
+    if (auto stored = primary_of_any_site(cluster).and_then(read)) return stored;
     cluster.probe();
-    return cluster.primary().and_then(read);
+    return primary_of_any_site(cluster).and_then(read);
 }
 
 }  // namespace
@@ -116,7 +127,8 @@ Result<PlannedOperation> run_operation(BlockingCluster& cluster, const PlannedOp
 Result<PlannedOperation> cancel_operation(Cluster& cluster, bool dry_run, std::optional<OperationKind> only_kind) {
     PlannedOperation cancelled;
     const auto cancel = [&](StoredOperation& operation) -> Result<void> {
-        if (!operation || !operation->is_active() || operation->kind != only_kind.value_or(operation->kind))
+        const auto kind = operation && !operation->goal ? operation->kind : OperationKind::switchover;
+        if (!operation || !operation->is_active() || kind != only_kind.value_or(kind))
             return fail(ErrorCode::refused,
                         fmt::format("there is no {} to cancel", only_kind ? name_of(*only_kind) : "operation"),
                         "pgcm operation");
@@ -132,7 +144,7 @@ Result<PlannedOperation> cancel_operation(Cluster& cluster, bool dry_run, std::o
         return {};
     };
     cluster.probe();
-    const auto primary = cluster.primary();
+    const auto primary = primary_of_any_site(cluster);
     if (!primary) return fail(primary.error());
 
     const auto try_on_copy = [&](StoredOperation copy) { return cancel(copy); };

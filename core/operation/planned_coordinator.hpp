@@ -17,19 +17,26 @@ class PlannedCoordinator : public Coordinator {
     virtual bool has_other_worker() const = 0;
     // What a repetition of the step compares with.
     virtual std::string state_before(const PlannedStep& step) = 0;
+    // When the last step of a switch of sites has succeeded.
+    void judge_site_switch();
 
   private:
     Result<Next> heed_requests() override;
     Result<void> save() override;
-    OnFailure on_failure(const PlannedStep& /*step*/) const override { return OnFailure::go_back; }
-    void go_back(const PlannedStep& /*failed*/, Error error) override { current_.fail_with(std::move(error)); }
+    OnFailure on_failure(const PlannedStep& step) const override;
+    void go_back(const PlannedStep& failed, Error error) override;
     Result<void> end() override { return save(); }
 
     Result<NodeName> find_primary();
     void decide_on_next_step();
+    void steer_site_switch();
+    void abandon_site_switch(const std::string& cause);
+    bool is_settling(const PlannedStep& step) const;
+    bool is_primary_in_goal_site() const;
 
     PlannedOperation current_;
     std::optional<std::ptrdiff_t> step_index_;  // as it was read
+    bool has_heeded_cancellation_ = false;      // and not stored that yet
 };
 
 }  // namespace pgcm::operation

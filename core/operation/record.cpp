@@ -99,6 +99,10 @@ std::string operation_text(const PlannedOperation& operation, int indent) {
                           {"steps", ordered_json::array()}};
     if (const auto& error = operation.error)
         document["error"] = {{"code", name_of(error->code)}, {"what", error->what}, {"hint", error->hint}};
+    if (const auto& goal = operation.goal)
+        document["goal"] = {{"site", goal->site},
+                            {"primary", goal->primary.value_or(NodeName{}).str()},
+                            {"given_up", goal->is_given_up}};
     for (const auto& step : operation.steps) document["steps"].push_back(step_json(step));
     return document.dump(indent, ' ', true, ordered_json::error_handler_t::replace);
 }
@@ -114,6 +118,10 @@ std::optional<PlannedOperation> parse_operation(std::string_view text) try {
                                .is_cancelled = document.at("cancelled")};
     if (const auto& error = document.at("error"); !error.is_null())
         operation.error = Error{read_enum<ErrorCode>(error.at("code")), error.at("what"), error.at("hint")};
+    if (const auto goal = document.find("goal"); goal != document.end()) {
+        const auto primary = NodeName::make(goal->at("primary").get<std::string>());
+        operation.goal = {goal->at("site"), primary ? std::optional{*primary} : std::nullopt, goal->at("given_up")};
+    }
     for (const auto& step : document.at("steps")) operation.steps.push_back(read_step(step));
     return operation;
 } catch (const std::exception&) {

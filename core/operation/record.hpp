@@ -7,7 +7,7 @@
 
 namespace pgcm::operation {
 
-// The names appear in reports. Those from `prepare` on belong to `pgcm upgrade` and `pgcm restore`.
+// The names appear in reports. Those from `prepare` to `swap` belong to `pgcm upgrade` and `pgcm restore`.
 enum class PlannedStepKind {
     restart,
     switchover,
@@ -25,6 +25,9 @@ enum class PlannedStepKind {
     restore,
     promote,
     swap,
+    activate,
+    passivate,
+    verify_site,
 };
 
 // The outcome of a step, with what its report says about it.
@@ -52,6 +55,13 @@ struct PlannedStep {
 using pgcm::OperationKind;
 enum class OperationState { active, done, failed, cancelled };
 
+// Of a switch of sites, whose remaining steps are derived from it before each step.
+struct SiteGoal {
+    std::string site;
+    std::optional<NodeName> primary{};  // empty: the best node there
+    bool is_given_up = false;           // only the site of the present primary is to be active
+};
+
 struct PlannedOperation {
     OperationKind kind{};
     std::string title;
@@ -61,6 +71,7 @@ struct PlannedOperation {
     OperationState state = OperationState::active;
     bool is_cancelled = false;     // ends after the running step
     std::optional<Error> error{};  // of a failed operation
+    std::optional<SiteGoal> goal{};
 
     bool is_active() const { return state == OperationState::active; }
     // A worker with a record on the primary's disk runs it, because the servers are down for part of the time.

@@ -85,6 +85,7 @@ static void fields(JsonFields& f, Word& word) {
     f.rare("stalls_end", word.stalls_end);
     f.rare("restarted", word.remedies.restart);
     f.rare("replaced", word.remedies.failover);
+    f.rare("site_active", word.site_is_active);
 }
 
 static void fields(JsonFields& f, Promoted& promotion) {
@@ -222,17 +223,7 @@ static void fields(JsonFields& f, TriedSwitchover& tried) {
     f.optional("ended_age_ms", tried.ended_at);
 }
 
-void fields(JsonFields& f, State& state) {
-    f.optional("last_primary", state.last_primary);
-    f.identifier("system_identifier", state.system_identifier);
-    f.optional("last_timeline", state.last_timeline);
-    f.optional("last_lsn", state.last_lsn);
-    f.optional("last_mark", state.last_mark);
-    f.optional("last_sync_names", state.last_sync_names);
-    f.optional("pause", state.pause);
-    f.optional("tried_switchover", state.tried);
-    f.optional("gave_way", state.gave_way);
-    f.rare("locked_out", state.locked_out);
+static void promise_fields(JsonFields& f, State& state) {
     f.optional("by_promises", state.by_promises);
     f.optional("promise", state.promise);
     f.rare("promise_is_final", state.promise_is_final);
@@ -244,6 +235,20 @@ void fields(JsonFields& f, State& state) {
     f.optional("cut_for", state.cut_for);
     f.optional("asked_age_ms", state.asked_at);
     f.optional("outbid_for_ms", state.outbid_since);
+}
+
+void fields(JsonFields& f, State& state) {
+    f.optional("last_primary", state.last_primary);
+    f.identifier("system_identifier", state.system_identifier);
+    f.optional("last_timeline", state.last_timeline);
+    f.optional("last_lsn", state.last_lsn);
+    f.optional("last_mark", state.last_mark);
+    f.optional("last_sync_names", state.last_sync_names);
+    f.optional("pause", state.pause);
+    f.optional("tried_switchover", state.tried);
+    f.optional("gave_way", state.gave_way);
+    f.rare("locked_out", state.locked_out);
+    promise_fields(f, state);
     f.optional("memory_lost", state.memory_lost);
     f.optional("no_primary_for_ms", state.no_primary_since);
     f.optional("led_for_ms", state.led_since);
@@ -292,6 +297,9 @@ void fields(JsonFields& f, State& state) {
     f.rare("stalled_replay", state.stalled_replay);
     f.rare("follows_in_vain", state.follows_in_vain);
     f.rare("standby_restarted_age_ms", state.standby_restarted_at);
+    f.rare("leader_seen_age_ms", state.leader_seen_at);
+    f.rare("predates_recovery", state.predates_recovery);
+    f.rare("has_lost_commits", state.has_lost_commits);
 }
 
 static void fields(JsonFields& f, JournalRecord& record) {

@@ -202,6 +202,7 @@ void fields(JsonFields& f, LocalHost& host) {
     f.rare("acknowledged", host.acknowledged);
     f.rare("orphaned", host.orphaned);
     f.rare("service_fault", host.service_fault);
+    f.rare("site_confirmed_age_ms", host.site_confirmed_at);
 }
 
 static void fields(JsonFields& f, OwnVote& vote) {
@@ -240,6 +241,16 @@ static void fields(JsonFields& f, NodePolicy& node) {
     f.rare("maintenance", node.maintenance);
 }
 
+static void fields(JsonFields& f, SiteMember& member) {
+    f.required("name", member.name);
+    f.required("site", member.site);
+    f.required("passive", member.is_passive);
+    f.required("witness", member.is_witness);
+    f.required("votes", member.votes);
+    f.required("leads", member.leads);
+    f.required("eligible", member.is_eligible);
+}
+
 void fields(JsonFields& f, Policy& policy) {
     f.required("cluster", policy.cluster);
     f.optional("local", policy.local);
@@ -275,6 +286,8 @@ void fields(JsonFields& f, Policy& policy) {
     f.period("sync_degrade_after_ms", policy.sync_degrade_after);
     f.rare("sync_adaptive", policy.sync_adaptive);
     f.rare("in_transition", policy.is_in_transition);
+    f.rare("site_members", policy.site_members);
+    f.rare("awaits_passive_site", policy.awaits_passive_site, true);
     if (!f.reads()) return;
     if (policy.sync_adaptive && (policy.nodes.size() != 2 || policy.witnesses.empty()))
         throw WrongValue{"sync_adaptive", "needs two nodes and a witness"};
@@ -298,6 +311,7 @@ void fields(JsonFields& f, View& view) {
     f.required("nodes", view.nodes);
     f.optional("witnesses", view.witnesses);
     f.rare("copies", view.copies);
+    f.rare("passive_witnesses", view.passive_witnesses);
     f.optional("lease", view.lease);
     f.optional("host", view.host);
     f.optional("operation", view.operation);

@@ -108,9 +108,17 @@ std::string present_tolerance_clause(const Guarantee& guarantee, const View& vie
     return fmt::format("any {} of {} hosts may fail", guarantee.tolerated_failures, failover::all_hosts(view).size());
 }
 
-// Nothing tells in which site a witness is.
+std::string takeover_clause(const failover::SiteLag& lag) {
+    const auto& [site, streams, bytes, time] = lag;
+    return fmt::format("; a takeover by site {} would lose {}, from {}", printable(site),
+                       bytes ? size(*bytes) + " of WAL" : "an unknown amount of WAL",
+                       !time ? "an unknown time" : "the last " + duration(*time) + (*time > 0ms ? " at most" : ""));
+}
+
+// Without passive members, a witness need not have a site.
 std::string site_clauses(const Guarantee& guarantee, const Policy& policy) {
     std::string text;
+    if (policy.has_passive_members()) return text;
     for (const auto& [site, loss] : guarantee.sites)
         text += loss.primary ? fmt::format("; site {} may fail{}", site,
                                            policy.witnesses.empty() ? "" : " if it has no other voter")
@@ -130,6 +138,43 @@ Json loss_json(const LossOutlook& loss) {
             {"primary", JsonFields::bare(loss.primary)},
             {"outage_ms", JsonFields::bare(loss.outage)},
             {"reasons", JsonFields::told(loss.reasons)}};
+}
+
+Guarantee present_guarantee(const Observation& primary, const View& view, const Policy& policy) {
+    Guarantee guarantee;
+    guarantee.losses = failover::all_outlooks(view, policy);
+    guarantee.sites = failover::site_outlooks(view, policy);
+    guarantee.tolerated_failures = failover::present_tolerance(guarantee.losses, view, policy);
+    const auto loss = present_loss_clause(primary, view, policy);
+    guarantee.lossless = loss == no_commit_lost;
+
+    auto& text = guarantee.text;
+    text = present_tolerance_clause(guarantee, view, policy) + site_clauses(guarantee, policy) + "; " + loss + "; ";
+
+    const auto of_primary = failover::outlook_without(primary.node, view, policy);
+    if (would_promote(of_primary)) {
+        const auto status = failover::word_of(*of_primary.election->winner, view, policy);
+        guarantee.failover_after = failover_delay(policy, status && status->promises);
+        text += of_primary.primary ? failover_clause(policy, of_primary.outage) : "commits wait after a failover";
+        guarantee.outage = of_primary.outage;
+        guarantee.delays = of_primary.delays;
+        for (const auto& delay : guarantee.delays) {
+            *guarantee.failover_after += delay.added;
+            if (guarantee.outage) text += delay_clause(delay);
+        }
+        if (failover::is_strict_without_promises(view, policy))
+            text += "; without promises, a second fault can need the operator";
+    } else if (!fails_over_automatically(policy)) {
+        text += "no automatic failover";
+    } else {
+        const bool is_paused = std::ranges::count(of_primary.reasons, Rule::paused, &Reason::rule) > 0;
+        text += is_paused ? "no failover until pgcm resume" : "no failover to rely on";
+    }
+
+    const auto voters = view.voters();
+    const auto failed = std::ssize(voters) - std::ranges::count(voters, Reach::accepting, &Observation::reach);
+    if (failed > 0) text += "; unreachable already: " + std::to_string(failed);
+    return guarantee;
 }
 
 }  // namespace
@@ -164,41 +209,10 @@ Guarantee guarantee_of(const Policy& policy, const View& view) {
     if (serving.size() != 1)
         return {
             0, false, {}, serving.empty() ? "none while there is no primary" : "none while there are two primaries"};
-    if (policy.nodes.size() < 2) return single_node_guarantee();
-
-    Guarantee guarantee;
-    guarantee.losses = failover::all_outlooks(view, policy);
-    guarantee.sites = failover::site_outlooks(view, policy);
-    guarantee.tolerated_failures = failover::present_tolerance(guarantee.losses, view, policy);
-    const auto loss = present_loss_clause(*serving.front(), view, policy);
-    guarantee.lossless = loss == no_commit_lost;
-
-    auto& text = guarantee.text;
-    text = present_tolerance_clause(guarantee, view, policy) + site_clauses(guarantee, policy) + "; " + loss + "; ";
-
-    const auto of_primary = failover::outlook_without(serving.front()->node, view, policy);
-    if (would_promote(of_primary)) {
-        const auto status = failover::word_of(*of_primary.election->winner, view, policy);
-        guarantee.failover_after = failover_delay(policy, status && status->promises);
-        text += of_primary.primary ? failover_clause(policy, of_primary.outage) : "commits wait after a failover";
-        guarantee.outage = of_primary.outage;
-        guarantee.delays = of_primary.delays;
-        for (const auto& delay : guarantee.delays) {
-            *guarantee.failover_after += delay.added;
-            if (guarantee.outage) text += delay_clause(delay);
-        }
-        if (failover::is_strict_without_promises(view, policy))
-            text += "; without promises, a second fault can need the operator";
-    } else if (!fails_over_automatically(policy)) {
-        text += "no automatic failover";
-    } else {
-        const bool is_paused = std::ranges::count(of_primary.reasons, Rule::paused, &Reason::rule) > 0;
-        text += is_paused ? "no failover until pgcm resume" : "no failover to rely on";
-    }
-
-    const auto voters = view.voters();
-    const auto failed = std::ssize(voters) - std::ranges::count(voters, Reach::accepting, &Observation::reach);
-    if (failed > 0) text += "; unreachable already: " + std::to_string(failed);
+    auto guarantee =
+        policy.nodes.size() < 2 ? single_node_guarantee() : present_guarantee(*serving.front(), view, policy);
+    guarantee.passive_sites = failover::site_lags(view, policy);
+    for (const auto& lag : guarantee.passive_sites) guarantee.text += takeover_clause(lag);
     return guarantee;
 }
 
@@ -219,6 +233,11 @@ std::string with_guarantee(std::string_view document, const Guarantee& guarantee
         entry.erase("lost");
         json["guarantee"]["sites"].push_back(std::move(entry));
     }
+    for (const auto& [site, streams, bytes, time] : guarantee.passive_sites)
+        json["guarantee"]["passive_sites"].push_back({{"site", site},
+                                                      {"streaming", streams},
+                                                      {"lag_bytes", JsonFields::bare(bytes)},
+                                                      {"lag_ms", JsonFields::bare(time)}});
     for (const auto& [cause, added, until] : guarantee.delays)
         json["guarantee"]["delays"].push_back(
             {{"cause", name_of(cause)}, {"added_ms", added.count()}, {"until", JsonFields::bare(until)}});

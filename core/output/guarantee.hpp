@@ -1,6 +1,7 @@
 #pragma once
 // What a cluster guarantees: what may fail, what can be lost, and how long a failover takes.
 #include "failover/outlook.hpp"
+#include "failover/site_lag.hpp"
 #include "model/policy.hpp"
 #include "model/view.hpp"
 #include "output/document.hpp"
@@ -17,6 +18,7 @@ struct Guarantee {
     std::map<std::string, failover::LossOutlook> sites{};
     std::optional<milliseconds> outage{};  // to expect without the primary
     std::vector<FailoverDelay> delays{};   // which both times include
+    std::vector<failover::SiteLag> passive_sites{};
 };
 
 // Of the configuration, once all nodes are up.
@@ -26,7 +28,7 @@ Guarantee guarantee_of(const Policy& policy, const View& view);
 
 std::string guarantee_text(const Guarantee& guarantee, const Style& style);
 // That JSON object with the field guarantee: {tolerated_failures, lossless, failover_after_ms, text, losses, sites,
-// delays}.
+// delays, passive_sites}.
 std::string with_guarantee(std::string_view document, const Guarantee& guarantee, Layout layout);
 
 // For `pgcm elect --without`. The document is pgcm.election/1 with the field loss.

@@ -32,18 +32,27 @@ std::string head_line(const View& view, Verdict verdict, const Style& style) {
     return out + "  " + painted(time(view.taken_at), Paint::dim, style) + "\n";
 }
 
-std::string nodes_table(const View& view, const Style& style) {
-    Table table{{"NODE", "ROLE", "STATE", ">TL", "LSN", ">LAG", ">REPLAY", "SYNC", "FOLLOWS"}};
+std::string nodes_table(const View& view, const Policy& policy, const Style& style) {
+    std::vector<std::string> heads{"NODE", "ROLE", "STATE", ">TL", "LSN", ">LAG", ">REPLAY", "SYNC", "FOLLOWS"};
+    if (policy.has_passive_members()) heads.emplace_back("SITE");
+    Table table{heads};
     for (const auto& row : status_rows(view)) {
         const auto& node = *view.find(row.name);
         const auto& seen = row.summary;
         const bool astray = seen.copies_from || (accepts_as(Role::standby, node) && !seen.streaming);
         const bool lags = seen.lag_bytes.value_or(0) >= noticeable_lag;
         const auto state = node.replay_paused.value_or(false) ? Paint::warn : paint_of(node.reach);
-        table.add({printable(row.name.str()), role_cell(row.role), Cell(row.state, state), row.timeline, row.lsn,
-                   Cell(row.lag, lags ? Paint::warn : Paint::plain), row.replay, row.sync,
-                   Cell(row.follows, astray ? Paint::warn : Paint::plain)},
-                  row.local);
+        std::vector<Cell> cells{printable(row.name.str()),
+                                role_cell(row.role),
+                                Cell(row.state, state),
+                                row.timeline,
+                                row.lsn,
+                                Cell(row.lag, lags ? Paint::warn : Paint::plain),
+                                row.replay,
+                                row.sync,
+                                Cell(row.follows, astray ? Paint::warn : Paint::plain)};
+        if (policy.has_passive_members()) cells.emplace_back(site_text(row.name, policy));
+        table.add(cells, row.local);
     }
     return table.str(style);
 }
@@ -100,6 +109,9 @@ std::string votes_table(const View& view, const Policy& policy, const Style& sty
     for (const auto& witness : view.witnesses) add_voter(table, witness, true, view, policy.lease_ttl);
     for (const auto& copy : view.copies)
         if (!copy.no_vote) add_voter(table, copy, false, view, policy.lease_ttl);
+    for (const auto& witness : view.passive_witnesses)
+        table.add({printable(witness.node.str()), "witness", Cell(name_of(witness.reach), paint_of(witness.reach)),
+                   "passive", "", "", ""});
     const auto votes = count_votes(view, policy.voters());
     return "\n" + table.str(style) + "\n" +
            labelled("lease", votes.holder ? Paint::good : Paint::warn, words(votes), {style.color, 0});
@@ -157,9 +169,10 @@ std::string status_table(const View& view, const Alerts& alerts, Verdict verdict
                          const Style& style) {
     const auto operation =
         view.operation ? "\n" + labelled("operation", Paint::warn, words(*view.operation, view.taken_at), style) : "";
-    return head_line(view, verdict, style) + "\n" + nodes_table(view, style) + votes_table(view, policy, style) +
-           operation + backup_line(view, style) + versions_line(view, style) + reminder_lines(view, policy, style) +
-           inventory_tables(view, style) + alert_lines(known_alerts(alerts, view, verdict), style);
+    return head_line(view, verdict, style) + "\n" + nodes_table(view, policy, style) +
+           votes_table(view, policy, style) + operation + backup_line(view, style) + versions_line(view, style) +
+           reminder_lines(view, policy, style) + inventory_tables(view, style) +
+           alert_lines(known_alerts(alerts, view, verdict), style);
 }
 
 std::string settings_table(const std::vector<NodeName>& nodes, const std::vector<SettingRow>& rows,
@@ -192,6 +205,7 @@ std::string probe_table(const View& view, const Policy& policy, const Style& sty
     };
     for (const auto* node : view.servers()) add(*node, role_cell(node->role));
     for (const auto& witness : view.witnesses) add(witness, "witness");
+    for (const auto& witness : view.passive_witnesses) add(witness, "witness");
     Table grants{{"NODE", "NOT READABLE", "NEEDS"}};
     for (const auto* node : view.servers())
         for (const auto& [field, grant] : node->missing)

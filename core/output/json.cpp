@@ -125,6 +125,8 @@ std::string status_json(const View& view, const Alerts& alerts, Verdict verdict,
         if (policy == nullptr) continue;
         const auto* own = policy->find(servers[i]->node);
         node["nofailover"] = copies || (own != nullptr && own->nofailover);
+        if (own != nullptr && !own->site.empty()) node["site"] = own->site;
+        if (policy->has_passive_members()) node["passive"] = policy->is_passive(servers[i]->node);
     }
     const auto serving = primaries_of(view);
     Json out{{"schema", "pgcm.status/1"},

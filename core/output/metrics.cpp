@@ -257,6 +257,16 @@ void put_guarantee(Writer& out, const Guarantee& guarantee) {
         out.begin("pgcm_failover_delay_end_timestamp_seconds", "gauge", "When that ends, unless its cause recurs.");
         out.sample(until->time_since_epoch() / 1s, {{"cause", name_of(cause)}});
     }
+    const auto for_passive_sites = [&](std::string_view name, std::string_view help, const auto& value_of) {
+        if (!guarantee.passive_sites.empty()) out.begin(name, "gauge", help);
+        for (const auto& lag : guarantee.passive_sites)
+            if (const auto value = value_of(lag)) out.sample(*value, {{"site", lag.site}});
+    };
+    for_passive_sites("pgcm_site_lag_bytes", "WAL that a takeover by a passive site would lose.",
+                      [](const failover::SiteLag& lag) { return lag.bytes; });
+    for_passive_sites("pgcm_site_lag_seconds", "Upper limit of the age of that WAL.", [](const failover::SiteLag& lag) {
+        return lag.time ? std::optional{seconds(*lag.time)} : std::nullopt;
+    });
     for (const auto& [site, loss] : guarantee.sites) {
         out.begin("pgcm_site_may_fail", "gauge", "1 for a site without which writes would resume.");
         out.sample(int{loss.primary.has_value()}, {{"site", site}});

@@ -99,6 +99,9 @@ NodeSummary summary_of(const View& view, const Observation& node) {
     seen.streaming = node.wal_receiver && node.wal_receiver->status == "streaming";
     auto sources = serving;
     if (upstream != nullptr && upstream->role == Role::standby) sources.push_back(upstream);
+    // The view has the local server at its socket, which no standby connects to.
+    if (const auto* local = view.local_node(); upstream == nullptr && local != nullptr && local->role == Role::standby)
+        sources.push_back(local);
     for (const auto* candidate : sources) {
         const auto* replica = replica_of(*candidate, application_name(node.node));
         if (replica == nullptr) continue;
@@ -133,6 +136,11 @@ std::vector<StatusRow> status_rows(const View& view) {
                         .summary = seen});
     }
     return rows;
+}
+
+std::string site_text(const NodeName& member, const Policy& policy) {
+    const auto* found = policy.find_site_member(member);
+    return found == nullptr ? "" : printable(found->site) + (found->is_passive ? ", passive" : "");
 }
 
 VoteCount count_votes(const View& view, std::size_t voters) {

@@ -42,6 +42,8 @@ struct StatusRow {
 };
 // One for each node of the view, in its order.
 std::vector<StatusRow> status_rows(const View& view);
+// "a", "b, passive"; empty without passive members.
+std::string site_text(const NodeName& member, const Policy& policy);
 
 // The votes of the lease under quorum = "majority", as a look at the voters shows them. What is held here is a lock:
 // how long its holder may count on it, only the holder's agent knows for certain.

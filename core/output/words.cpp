@@ -170,6 +170,8 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::replay_stalled, "{node|the standby} does not replay its WAL[ beyond {lsn}]"},
     {Rule::libraries_differ, "the collations or extensions of {node|the standby} do not match the data"},
     {Rule::not_routed, "clients could not reach {node|the standby} as the primary[: {message}]"},
+    {Rule::site_awaited, "{node|this node} does not lead, because site {site|B} may have taken over"},
+    {Rule::commits_kept, "{node|a node} keeps the commits that the takeover has left behind"},
     {Rule::local_unknown, "the state of the server of {node|this node} is not known[: {message}]"},
     {Rule::data_directory_missing, "the data directory of {node|this node} is missing or empty"},
     {Rule::broken_by_rewind,
@@ -458,6 +460,17 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::not_routed,
      "clients cannot reach {node|a node} as the primary[: {message}]; correct that route, or run `pgcm alter "
      "{node|NODE} nofailover=true`"},
+    {AlertCode::site_behind,
+     "site {site|B} is behind the primary[ by {lag_bytes}][, for {lag_ms}][: {message}]; a takeover would lose those "
+     "commits, so check the link and its nodes"},
+    {AlertCode::site_awaited,
+     "no node leads, because site {site|B} does not answer and may have taken over; if you are sure that it has not, "
+     "run `pgcm resume --force`"},
+    {AlertCode::commits_kept,
+     "{node|a node} may have commits that the takeover has left behind[, up to {lsn}], and stays read-only; copy the "
+     "rows that you need, then run `pgcm demote` on its host"},
+    {AlertCode::site_split,
+     "site {site|B} has both active and passive members; when they are up, run `pgcm switchover --site {active|NAME}`"},
 });
 
 constexpr auto actions = std::to_array<Sentence<ActionKind>>({
@@ -509,6 +522,8 @@ std::optional<std::string_view> special_advice(const Alert& alert) {
     const auto has = [&](const Fact& fact) { return std::ranges::count(alert.facts, fact) > 0; };
     const auto has_reach = [&](Reach reach) { return has({"reach", std::string(name_of(reach))}); };
     if (has({"hosts_respond", true})) return "; their hosts respond, so see the other alerts for the cause";
+    if (has({"login_failed", true}))
+        return "; every server rejects this host's login, so the cluster may be healthy: check the password file here";
     if (has({"may_be_held", true})) return "; an unfinished operation may hold it: see `pgcm operation`";
     if (alert.code == AlertCode::node_unreachable && has_reach(Reach::refused))
         return "; its host responds, but the server is down: see its log and `pgcm history` there, and run `pgcm "
@@ -542,6 +557,7 @@ Facts facts_to_tell(const Alert& alert) {
     auto facts = alert.facts;
     take_fact(facts, "hosts_respond");
     take_fact(facts, "may_be_held");
+    take_fact(facts, "login_failed");
     if (alert.code != AlertCode::failover_impossible) return facts;
 
     const auto rule = from_name<Rule>(take_fact(facts, "rule"));

@@ -1,5 +1,6 @@
 #include "postgres/timeline_history.hpp"
 
+#include <algorithm>
 #include <sstream>
 
 namespace pgcm::postgres {
@@ -42,6 +43,12 @@ std::string without_unreached_timelines(std::string_view content) {
     for (const auto& line : lines_of_reached_timelines(content))
         text += to_string(line.fork.timeline) + "\t" + line.position + line.reason + "\n";
     return text;
+}
+
+bool was_ended_by_restore(std::string_view content, const TimelineSwitch& fork) {
+    return std::ranges::any_of(lines_of_reached_timelines(content), [&](const HistoryLine& line) {
+        return line.fork == fork && line.reason.find(departure_prefix) != std::string::npos;
+    });
 }
 
 }  // namespace pgcm::postgres

@@ -14,4 +14,8 @@ std::vector<TimelineSwitch> read_history(std::string_view content);
 // The file with only those lines.
 std::string without_unreached_timelines(std::string_view content);
 
+// A restore appends this to the line of the timeline in which its target lies.
+inline constexpr std::string_view departure_prefix = "; pgcm restore at ";
+bool was_ended_by_restore(std::string_view content, const TimelineSwitch& fork);
+
 }  // namespace pgcm::postgres

@@ -19,11 +19,9 @@ bool listens_on(const std::string& listen_addresses, const std::string& address)
 }  // namespace
 
 void diagnose_listeners(const config::Config& config, const Checkup& checkup, CheckResults& found) {
-    const auto& address = config.network.virtual_ip;
-    if (address.empty()) return;
-
     for (const auto& node : config.nodes) {
-        const auto* server = node.needs_routes() ? checkup.find(node.name) : nullptr;
+        const auto address = config.virtual_ip_in(node.site);
+        const auto* server = node.needs_routes() && !address.empty() ? checkup.find(node.name) : nullptr;
         const auto* listed = server != nullptr ? server->setting("listen_addresses") : nullptr;
         if (listed == nullptr || listens_on(*listed, address)) continue;
         found.push_back({FindingCode::not_routed,
@@ -34,7 +32,8 @@ void diagnose_listeners(const config::Config& config, const Checkup& checkup, Ch
 }
 
 void diagnose_reported_routes(const View& view, CheckResults& found) {
-    for (const auto& node : view.nodes) {
+    for (const auto* server : view.servers()) {
+        const auto& node = *server;
         const auto is_known = [&](const CheckResult& result) {
             return result.code == FindingCode::not_routed && result.node == node.node;
         };

@@ -151,6 +151,7 @@ struct RejoinRequest {
     std::optional<Timeline> standby_timeline{};  // that such a standby replays; empty: that of its last restartpoint
     bool keeps_old_data = false;  // the source may be the damaged node, so a clone sets the old directory aside
     std::size_t kept_copies = 0;  // that earlier clones have set aside
+    bool keeps_commits = false;   // it fails as ErrorCode::parted, and changes nothing, if it may discard a commit
 };
 // Makes the local server a standby of the primary, whatever it was before. Changes nothing before it is known that the
 // other server is a primary of the same system, and that one of the methods is possible. operation.json tells how far

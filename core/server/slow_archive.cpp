@@ -243,6 +243,13 @@ asio::awaitable<Result<bool>> suspend_running_restore(Site& site, ServerConnecti
     co_return true;
 }
 
+asio::awaitable<Result<void>> suspend_restore(Site& site, ServerConnection& local) {
+    const auto setting = co_await read_restore_setting(local);
+    if (!setting) co_return fail(setting.error());
+    if (!setting->can_restrict) co_return Result<void>{};
+    co_return co_await restrict_restore(site, local, *setting, Restriction::suspended);
+}
+
 asio::awaitable<Result<bool>> resume_archive(Site& site, ServerConnection& local) {
     const auto setting = co_await read_restore_setting(local);
     if (!setting) co_return fail(setting.error());

@@ -36,6 +36,9 @@ Detail bypass_slow_archive(Site& site, ServerConnection& local);
 // Suspends restore_command if a call is running, and returns whether it did. That call is not interrupted.
 asio::awaitable<Result<bool>> suspend_running_restore(Site& site, ServerConnection& local);
 
+// Suspends it, or renews the suspension.
+asio::awaitable<Result<void>> suspend_restore(Site& site, ServerConnection& local);
+
 // Restores the original setting, if it is restricted, and returns whether it was.
 asio::awaitable<Result<bool>> resume_archive(Site& site, ServerConnection& local);
 

@@ -115,6 +115,10 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::old_data_kept, {"warning or notice", ""}},
     {AlertCode::change_unfinished, {"warning or notice", ""}},
     {AlertCode::not_routed, {"critical or warning", ""}},
+    {AlertCode::site_behind, {"warning", "None of its nodes streams, or all lag by 10 s or 64 MiB."}},
+    {AlertCode::site_awaited, {"critical", ""}},
+    {AlertCode::commits_kept, {"warning", ""}},
+    {AlertCode::site_split, {"warning", "Not during a switch."}},
     {AlertCode::archive_gap, {"warning", "Until the WAL is in the archive, or a later base backup has ended."}},
     {AlertCode::backup_failed, {"warning", "The repository is away or lacks WAL, or the last backup failed."}},
 };

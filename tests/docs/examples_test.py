@@ -181,7 +181,7 @@ class Hooks(unittest.TestCase):
 
     def test_there_are_some(self):
         names = sorted(path.name for path in (EXAMPLES / "hooks").iterdir())
-        self.assertEqual(names, ["address", "mail", "may-lead", "pgbouncer", "webhook"])
+        self.assertEqual(names, ["address", "floating-ip", "mail", "may-lead", "pgbouncer", "webhook"])
         for name in names:
             self.assertTrue(os.access(EXAMPLES / "hooks" / name, os.X_OK), name)
             self.assertEqual(told.run("sh", "-n", EXAMPLES / "hooks" / name).stderr, "")

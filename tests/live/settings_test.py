@@ -166,6 +166,7 @@ class Settings(DefaultCluster):
         status = self.cluster.pgcm(self.primary, "status", "--table", environment=wrong).expect(4).out
         self.assertIn("login failed, primary unknown", status)
         self.assertNotIn("no primary", status)
+        self.assertNotIn("pgcm rebuild", status)
         for words in (["settings"], ["settings", "work_mem=9MB", "--yes"], ["pause"], ["resume"],
                       ["switchover", "--yes"], ["remove", "p3", "--yes"], ["follow"], ["sync-standby"]):
             output = self.cluster.pgcm(self.primary, *words, environment=wrong).expect(5)
@@ -186,7 +187,8 @@ class NewLibrary(DefaultCluster):
         self.settings("pg_stat_statements.max=2000", "--restart").expect(0)
         self.cluster.healthy()
         for node in self.cluster:
-            self.assertEqual([node.value(f"SHOW pg_stat_statements.{name}") for name in ("track", "max")], ["all", "2000"])
+            self.assertEqual([node.value(f"SHOW pg_stat_statements.{name}") for name in ("track", "max")],
+                             ["all", "2000"])
 
 
 if __name__ == "__main__":

@@ -43,7 +43,7 @@ endif()
 # The same seeds in every run, so that the result depends on the code alone.
 math(EXPR sample "${worlds} / 20")
 pgcm_sim_test(fixed_usual default sim --worlds ${sample})
-foreach(kind adopted timers growing witnessed reconfigured defaults maintained etcd liveness mixed guaranteed adaptive)
+foreach(kind adopted timers growing witnessed reconfigured defaults maintained etcd liveness mixed guaranteed adaptive sites)
     pgcm_sim_test(fixed_${kind} default sim --${kind} --worlds ${sample})
 endforeach()
 
@@ -59,6 +59,7 @@ pgcm_sim_test(liveness_worlds random sim --liveness --worlds ${worlds})
 pgcm_sim_test(guaranteed_worlds random sim --guaranteed --worlds ${growing})
 pgcm_sim_test(mixed_worlds random_layouts sim --mixed --worlds ${growing})
 pgcm_sim_test(adaptive_worlds random_layouts sim --adaptive --worlds ${worlds})
+pgcm_sim_test(site_worlds random_layouts sim --sites --worlds ${growing})
 pgcm_sim_test(etcd_worlds random_layouts sim --etcd --worlds ${worlds})
 pgcm_sim_test(maintained_worlds random_layouts sim --maintained --worlds ${growing})
 

@@ -20,6 +20,26 @@ NodeName node_name(int number) {
     return names[static_cast<std::size_t>(number)];
 }
 
+// As config/load.cpp does.
+static void set_sites_and_copies(Policy& policy, const Setting& s, const Members& members) {
+    for (int i = 0; i < s.nodes + s.witnesses && !members.passive.empty(); ++i)
+        policy.site_members.push_back({.name = node_name(i),
+                                       .site = s.site_of(i),
+                                       .is_passive = Setting::has(members.passive, i),
+                                       .is_witness = i >= s.nodes,
+                                       .leads = i < s.nodes,
+                                       .is_eligible = i < s.nodes});
+
+    for (auto node : std::exchange(policy.nodes, {})) {
+        const int number = node.name.str()[0] - 'a';
+        if (s.has_sites()) node.site = s.site_of(number);
+        node.votes = has_vote(s, members, number);
+        if (!node.votes) node.nofailover = true, node.synchronous = false;
+        if (Setting::has(s.cascaded, number)) node.follows = node_name(s.copies[0] - 'a');
+        (node.votes ? policy.nodes : policy.copies).push_back(std::move(node));
+    }
+}
+
 Policy policy_of(const Setting& s, int local, const Members& members) {
     Policy policy;
     policy.cluster = "sim";
@@ -34,7 +54,7 @@ Policy policy_of(const Setting& s, int local, const Members& members) {
     }
     policy.members = members.edition;
     for (int i = s.nodes; i < s.nodes + s.witnesses; ++i)
-        if (members.has(i)) policy.witnesses.push_back(node_name(i));
+        if (has_vote(s, members, i)) policy.witnesses.push_back(node_name(i));
     policy.scan_period = s.scan_period;
     policy.probe_timeout = s.probe_timeout;
     policy.failover_after = s.failover_after;
@@ -71,7 +91,9 @@ Policy policy_of(const Setting& s, int local, const Members& members) {
         policy.lease_ttl = rules->ttl;
         policy.quorum = rules->quorum;
     }
-    const bool is_pair = members.nodes.size() == 2 && members.counted.size() == 2 && !members.witnesses.empty();
+    set_sites_and_copies(policy, s, members);
+    const bool is_pair = policy.nodes.size() == 2 && !policy.witnesses.empty() &&
+                         std::ranges::all_of(policy.nodes, &NodePolicy::synchronous);
     policy.sync_adaptive = (members.rules ? members.rules->sync.adaptive : s.adaptive) && policy.sync_strict && is_pair;
     if (members.transition) members.transition->apply_to(policy);
     return policy;
@@ -139,6 +161,10 @@ void Agent::start() {
         unseen.host = node_name(i).str();
         (i < world_.nodes() ? view_.nodes : view_.witnesses).push_back(std::move(unseen));
     }
+    shown_ = view_;
+    for (auto* group : {&shown_.nodes, &shown_.witnesses})
+        std::erase_if(*group, [this](const Observation& node) { return !members_.has(number_of(node.node)); });
+    set_non_voters_apart(shown_, world_.setting, members_);
     sessions_.assign(voters, 0);
     etcd_votes_.clear();
     heard_.assign(voters, std::nullopt);
@@ -209,6 +235,7 @@ const View& Agent::view() {
     view_.at = now();
     view_.taken_at = date_of(world_, node_);
     view_.host->resumed = world_.host(node_).resumed;
+    view_.host->site_confirmed_at = world_.host(node_).site_confirmed_at;
     view_.host->disk_error = world_.host(node_).disk_full ? "no space is left" : "";
     view_.host->service_fault.reset();
     if (const auto& server = world_.server(node_); !server.serves())
@@ -220,9 +247,10 @@ const View& Agent::view() {
         view_.operation->has_all_commits = true;
     }
     if (std::ssize(voters_) == world_.count()) return view_;
-    shown_ = view_;
-    for (auto* group : {&shown_.nodes, &shown_.witnesses})
-        std::erase_if(*group, [this](const Observation& node) { return !members_.has(number_of(node.node)); });
+    shown_.at = view_.at;
+    shown_.taken_at = view_.taken_at;
+    shown_.host = view_.host;
+    shown_.operation = view_.operation;
     return shown_;
 }
 
@@ -275,7 +303,8 @@ void Agent::tell(const failover::Turn& turn) {
 }
 
 void Agent::look_for_members(const View& seen) {
-    const auto* newest = failover::newest_list(seen, failover_->policy());
+    const auto* newest = failover::recovery_after(members_.edition, seen);
+    if (newest == nullptr) newest = failover::newest_list(seen, failover_->policy());
     if (newest == nullptr || std::exchange(reads_members_, true)) return;
     const auto told = std::make_shared<Members>();
     call(

@@ -63,6 +63,7 @@ class Agent {
     void tick();
     void looked(std::size_t target, BootTime asked, Came came, Observation seen);
     void look_at_all();
+    void show(const Observation& seen);
     void beat();
     bool is_watched(std::size_t target) const;
     bool watches_standby() const;
@@ -139,6 +140,7 @@ class Agent {
     void await_promotion(std::function<void(const Error*)> done, int polls);
     bool can_be_copied(const Server& source) const;
     void rejoin(int to, bool accepts_standby, std::function<void(const Error*)> done);
+    void rejoin_unless_ahead(int to, const std::function<void(const Error*)>& done);
     void copy_from(int to, const std::function<void(const Error*)>& done, std::function<void()> copied);
     void rewind_in_place(int to, const std::function<void(const Error*)>& done);
     void clone_beside(int to, std::function<void(const Error*)> done);

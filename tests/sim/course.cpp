@@ -20,7 +20,7 @@ void World::begin() {
         if (setting.strict) {
             std::string names;
             for (int other = 0; other < nodes(); ++other)
-                if (other != i && first_list.has(other))
+                if (other != i && is_voter(first_list, other))
                     names += (names.empty() ? "\"" : ", \"") + name_of_host(other) + "\"";
             s.sync_names = s.waits_by = "ANY " + std::to_string(setting.sync_count_of(i)) + " (" + names + ")";
         }
@@ -80,6 +80,7 @@ void World::heal() {
 void World::run() {
     begin();
     if (setting.loses) return check_guarantee();
+    if (setting.has_sites() || !setting.copies.empty()) return await_sites();
     if (setting.liveness) return await_commits();
 
     // What PROTOCOL.md, "What is promised", says; and the time of a start, a rewind and a promotion.

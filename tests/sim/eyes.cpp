@@ -79,6 +79,7 @@ bool Agent::watches_standby() const {
 
 bool Agent::is_watched(std::size_t target) const {
     if (target >= view_.nodes.size() || static_cast<int>(target) == node_) return false;
+    if (!has_vote(world_.setting, members_, static_cast<int>(target))) return false;
     return view_.nodes[target].reach == Reach::accepting &&
            (view_.nodes[target].role == Role::primary || watches_standby());
 }
@@ -113,6 +114,17 @@ static bool shows_packet_loss(const World& world, int from, int to) {
     return world.host(from).lossy_link || world.host(to).lossy_link || !world.host(to).on;
 }
 
+void Agent::show(const Observation& seen) {
+    for (auto* group : {&shown_.nodes, &shown_.witnesses, &shown_.copies, &shown_.passive_witnesses}) {
+        const auto place = std::ranges::find(*group, seen.node, &Observation::node);
+        if (place == group->end()) continue;
+        const bool has_no_vote = place->no_vote;
+        *place = seen;
+        place->no_vote = has_no_vote;
+        if (has_no_vote) place->vote.reset();
+    }
+}
+
 void Agent::looked(std::size_t target, BootTime asked, Came came, Observation seen) {
     const auto nodes = view_.nodes.size();
     auto& before = target < nodes ? view_.nodes[target] : view_.witnesses[target - nodes];
@@ -140,6 +152,7 @@ void Agent::looked(std::size_t target, BootTime asked, Came came, Observation se
         before.replicas != seen.replicas || before.pause != seen.pause || before.switchover != seen.switchover ||
         before.sessions != seen.sessions || before.rules != seen.rules || before.members != seen.members;
     before = std::move(seen);
+    if (std::ssize(voters_) != world_.count()) show(before);
     if (static_cast<int>(target) == node_ && before.reach != Reach::accepting) look_at_host();
     auto& look = looks_[target];
     look.asking = false;

@@ -74,8 +74,9 @@ int World::primary_now() {
 void World::strike(const Fault& fault) {
     const int node = fault.node == the_primary ? primary_now() : fault.node % count();
     note("fault: " + std::string(name_of(fault.kind)) + " " + name_of_host(node) + " " + name_of_host(fault.other));
-    if (host(node).abandoned) return;
+    if (host(node).abandoned && fault.kind < FaultKind::cut_sites) return;
     contested_terms_.clear();
+    if (strike_site(fault, node)) return;
     if (fault.kind == FaultKind::abandon) return abandon(node, static_cast<Abandoned>(fault.other));
     if (fault.kind > FaultKind::abandon) return jam_server(fault, node);
     const bool ordered = strike_order(fault, node) || strike_members(fault, node) || strike_command(fault, node);
@@ -217,6 +218,7 @@ void World::crash_host(int node, Time lasts) {
     there.paused = 0;
     there.deferred.clear();
     there.guard = {};
+    there.site_confirmed_at.reset();
     there.clock.stands_since.reset();
     schedule.after(lasts, [this, node, is_node] {
         if (host(node).on || host(node).lost) return;

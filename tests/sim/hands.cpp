@@ -7,6 +7,7 @@
 #include "failover/contact.hpp"
 #include "failover/decide.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/sites.hpp"
 #include "failover/sync_record.hpp"
 #include "observe.hpp"
 
@@ -88,6 +89,8 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
         case ActionKind::promote: return promote(std::move(done));
         case ActionKind::mark: return await_promotion(std::move(done), 0);
         case ActionKind::rejoin:
+            if (action.value == failover::unless_it_has_commits)
+                return rejoin_unless_ahead(number_of(*action.node), done);
             return rejoin(number_of(*action.node), action.value == failover::from_standby, std::move(done));
         case ActionKind::follow:
             if (!action.value.empty()) return follow(number_of(*action.node), false, done);

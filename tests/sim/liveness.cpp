@@ -66,9 +66,10 @@ static bool has_unknowable_term(const World& world, const Server& server, const 
 bool World::could_lose_commit() const {
     if (waits_for_lost_node()) return true;
 
+    const auto members = newest_members();
     std::vector<const Server*> intact;
     for (int i = 0; i < nodes(); ++i)
-        if (!host(i).abandoned && !server(i).rewinding) intact.push_back(&server(i));
+        if (!host(i).abandoned && !server(i).rewinding && is_voter(members, i)) intact.push_back(&server(i));
 
     // No candidate can tell whether the WAL of such a standby is of a later promotion than its own.
     const auto is_source_without_marker = [&](const Server* s) {
@@ -92,7 +93,7 @@ bool World::could_lose_commit() const {
                !has_unknowable_term(*this, *s, intact);
     };
     const auto known = std::ranges::count_if(intact, knows_term);
-    if (known < std::ssize(intact) && known <= nodes() / 2) return true;
+    if (known < std::ssize(intact) && known <= std::ssize(policy_of(setting, 0, members).nodes) / 2) return true;
 
     // A repair has overwritten the last copy that the majority had.
     return std::ranges::none_of(intact, [&](const Server* s) {

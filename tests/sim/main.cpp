@@ -214,6 +214,8 @@ Options parse(const std::vector<std::string>& words) {
             options.kind = Worlds::guaranteed;
         else if (*word == "--adaptive")
             options.kind = Worlds::adaptive;
+        else if (*word == "--sites")
+            options.kind = Worlds::sites;
         else if (*word == "--calm")
             options.kind = Worlds::calm;
         else if (*word == "--search")

@@ -77,10 +77,15 @@ Members first_members(const Setting& setting) {
     for (int host = 0; host < setting.nodes + setting.witnesses; ++host)
         if (!Setting::has(setting.outside, host)) add(host < setting.nodes ? members.nodes : members.witnesses, host);
     members.counted = members.nodes;
+    members.passive = setting.second_site;
     if (setting.reconfigured != Reconfigured::nothing)
         members.rules = {
             {setting.sync, 1, setting.strict, false, setting.adaptive}, false, setting.ttl, setting.quorum};
     return members;
+}
+
+bool has_vote(const Setting& setting, const Members& members, int host) {
+    return members.has(host) && !Setting::has(members.passive, host) && !Setting::has(setting.copies, host);
 }
 
 struct World::Change {
@@ -116,7 +121,8 @@ struct World::Change {
 
     // Returns false if the command leaves what it has stored.
     bool plan_undo(const World& world) {
-        const bool has_same_voters = list.nodes == original.nodes && list.witnesses == original.witnesses;
+        const bool has_same_voters =
+            list.nodes == original.nodes && list.witnesses == original.witnesses && list.passive == original.passive;
         if (!has_stored || !list.transition || !has_same_voters || std::exchange(is_undoing, true)) return false;
 
         target = std::exchange(original, intended(list));
@@ -182,6 +188,7 @@ void World::kill_change(Time repeat_after) {
         const auto change = holder.lock();
         if (!change) continue;
         change->killed = true;
+        if (change->order.kind == FaultKind::switch_site) continue;  // the agent starts its worker again
         schedule.after(repeat_after, [this, order = change->order, node = change->host, target = change->requested] {
             if (!healed_) start_change(order, node, target);
         });
@@ -211,6 +218,9 @@ void World::start_change(const Fault& fault, int node, const std::optional<Membe
             c.of_witness ? with_witness(c.original, c.node, c.adds, setting) : with_node(c.original, c.node, c.adds);
         const bool needs_lease = setting.quorum == Quorum::majority;
         if (!c.adds && ((needs_lease && voters(c.target) < 3) || c.target.nodes.size() < 2)) return;
+    } else if (fault.kind == FaultKind::switch_site) {
+        c.target = c.original;
+        c.target.passive = interrupted->passive;
     } else {
         c.target = with_rule_switched(c.original, static_cast<RuleChange>(fault.other), setting);
         if (interrupted) c.target.rules = interrupted->rules;
@@ -250,9 +260,12 @@ void World::begin_change(const Changing& change) {
                                               .timeout = patience,
                                               .tests_logins = c.etcd_votes ? std::optional{false} : std::nullopt,
                                               .lacks_standby = lacks_standby});
-    note("by hand " + name_of_host(node) +
-         (changes_voters ? (c.adds ? " adds " : " removes ") + name_of_host(c.node)
-                         : " changes " + std::string{name_of(static_cast<RuleChange>(fault.other))}));
+    if (fault.kind == FaultKind::switch_site)
+        note(name_of_host(node) + " makes passive: " + c.target.passive);
+    else
+        note("by hand " + name_of_host(node) +
+             (changes_voters ? (c.adds ? " adds " : " removes ") + name_of_host(c.node)
+                             : " changes " + std::string{name_of(static_cast<RuleChange>(fault.other))}));
     if (!c.adds || (c.of_witness && (!adds_witness || c.list.has(c.node))))
         advance(change);
     else if (c.of_witness)
@@ -321,7 +334,8 @@ void World::write_list(const Changing& change, const Members& list) {
             const auto& primary = server(it->primary);
             if (primary.life != it->life || !primary.writable()) return finish(it);
             note("the list " + to_string(list.edition) + " is " + list.nodes + list.witnesses +
-                 ", and commits may wait for " + list.counted + (list.transition ? ", in transition" : ""));
+                 (list.passive.empty() ? "" : " with passive " + list.passive) + ", and commits may wait for " +
+                 list.counted + (list.transition ? ", in transition" : ""));
             keep(it->primary, {FaultKind::change_members, {}, {}, list});
             if (!policy_of(setting, it->primary, list).sync_strict) setting.strict = false;
             mended_at_ = std::max(mended_at_, schedule.now() + 1s);  // all agents begin anew
@@ -349,6 +363,7 @@ void World::record_on_witness(const Changing& change, int witness) {
 void World::finish(const Changing& change) {
     const bool succeeded = change->machine->is_done();
     if (succeeded) note("the change is complete");
+    if (switch_ && !succeeded && !change->killed) switch_->is_given_up = true;
     const bool adds_node = change->adds && !change->of_witness;
     if (adds_node && change->list.has(change->node) && (succeeded || dice.chance(0.5))) begin_agent(change->node);
     if (succeeded && change->etcd_votes)

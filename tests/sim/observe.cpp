@@ -57,6 +57,7 @@ Observation observe(World& world, Server& server, int number) {
             seen.rules[session] = server.remarks[static_cast<std::size_t>(i)];
         }
     for (const auto& word : server.words) seen.sessions->push_back(handover_session(word.request));
+    if (server.is_locked_by_recovery) seen.sessions->emplace_back(recovery_session);
     const bool reads_stats = !Setting::has(world.setting.unreadable, number);
     seen.replicas.emplace();
     for (int i = 0; i < world.nodes(); ++i) {
@@ -116,6 +117,20 @@ Observation observe(World& world, Server& server, int number) {
     return seen;
 }
 
+void set_non_voters_apart(View& view, const Setting& setting, const Members& members) {
+    const auto move = [&](std::vector<Observation>& from, std::vector<Observation>& to) {
+        const auto votes = [&](const Observation& one) { return has_vote(setting, members, one.node.str()[0] - 'a'); };
+        for (auto& seen : std::ranges::stable_partition(from, votes)) {
+            seen.vote.reset();
+            seen.no_vote = true;
+            to.push_back(std::move(seen));
+        }
+        from.resize(from.size() - to.size());
+    };
+    move(view.nodes, view.copies);
+    move(view.witnesses, view.passive_witnesses);
+}
+
 View look_around(World& world, int node, const Members& members) {
     View view;
     view.cluster = "sim";
@@ -144,12 +159,17 @@ View look_around(World& world, int node, const Members& members) {
                 if (replica.state && replica.application_name != "walreceiver")
                     replica.flushed =
                         lsn_of(server.flushed[static_cast<std::size_t>(replica.application_name[0] - 'a')]);
+        if (seen.replicas && world.setting.has_sites())
+            for (auto& replica : *seen.replicas)
+                if (server.sync_names.find(replica.application_name) != std::string::npos)
+                    replica.sync_state = "quorum";
         seen.node = node_name(i);
         seen.host = seen.node.str();
         seen.asked_at = view.at;
         if (i != node) seen.round_trip = world.setting.round_trip;
         (i < world.nodes() ? view.nodes : view.witnesses).push_back(std::move(seen));
     }
+    set_non_voters_apart(view, world.setting, members);
     return view;
 }
 

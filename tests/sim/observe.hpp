@@ -21,4 +21,7 @@ View look_around(World& world, int node, const Members& members);
 
 std::vector<NodeName> all_nodes(const Setting& setting);
 
+// Moves those without a vote to the copies and the passive witnesses.
+void set_non_voters_apart(View& view, const Setting& setting, const Members& members);
+
 }  // namespace pgcm::sim

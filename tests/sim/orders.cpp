@@ -112,7 +112,8 @@ bool World::all_is_well(int primary) const {
         return soon || fault.kind == FaultKind::jump_clock;
     });
     const auto* pause = order_at(server(primary), FaultKind::pause_cluster);
-    if (!setting.unreadable.empty()) return false;  // nobody sees whether a misnamed standby streams
+    if (setting.has_sites() || !setting.copies.empty()) return false;  // await_sites() judges these
+    if (!setting.unreadable.empty()) return false;                     // nobody sees whether a misnamed standby streams
     if (server(primary).logins_fail || server(primary).fails) return false;  // it is about to be restarted
     if (setting.loses && scenario.heals_at < schedule.now() + quiet) return false;
     if (struck || (pause != nullptr && pause->pause)) return false;

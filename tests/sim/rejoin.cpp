@@ -57,6 +57,17 @@ void Agent::rejoin(int to, bool accepts_standby, std::function<void(const Error*
     world_.stop_server(node_, false, mine(of_this_work(rewind)));
 }
 
+// Each record is a commit.
+void Agent::rejoin_unless_ahead(int to, const std::function<void(const Error*)>& done) {
+    static const Error parted{ErrorCode::parted, "it has commits that the primary lacks", {}};
+    const auto& own = world_.server(node_).wal;
+    const auto& source = world_.server(to);
+    const bool is_ahead = std::ranges::mismatch(own, source.wal).in1 != own.end();
+    if (is_ahead && world_.reaches(node_, to) && can_be_copied(source)) return step(20ms, [done] { done(&parted); });
+    if (is_ahead) return step(20ms, [done] { done(&source_lost); });
+    rejoin(to, false, done);
+}
+
 // Calls `copied` if the source has served the whole copy, and otherwise `done`.
 void Agent::copy_from(int to, const std::function<void(const Error*)>& done, std::function<void()> copied) {
     const auto longest = world_.setting.repair_takes;

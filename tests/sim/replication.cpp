@@ -47,6 +47,7 @@ void World::acknowledge(int node, Record row) {
     const auto& s = server(node);
     acknowledged_.push_back({row, s.term, s.lineage});
     if (schedule.now() - std::exchange(acknowledged_at_, schedule.now()) > 1s) committing_since_ = schedule.now();
+    if (takeover_ && s.term < takeover_->term) return check_old_site(node, row);
     if (!setting.by_promises() || s.by_hand) return;
     if (!setting.strict && !writer_counts(node)) return;
     for (const auto& later : servers)

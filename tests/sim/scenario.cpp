@@ -681,6 +681,7 @@ Scenario draw_calm(std::uint64_t seed) {
 }  // namespace
 
 Scenario draw(std::uint64_t seed, Worlds worlds) {
+    if (worlds == Worlds::sites) return with_sites(draw(seed, Worlds::defaults));
     if (worlds == Worlds::timers) return draw_without_lease(seed);
     if (worlds == Worlds::liveness) return draw_liveness(seed);
     if (worlds == Worlds::mixed) return draw_mixed(seed);

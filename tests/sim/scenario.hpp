@@ -69,7 +69,13 @@ enum class FaultKind {
     refuse_records,        // a witness cannot write the sync record, nor read it if `other` is odd
     snapshot_record,       // somebody takes a snapshot of a witness
     restore_record,        // and sets it back to that
-    operation,             // no fault: the Order by which operations/ stores its record
+    cut_sites,             // the link between the two sites carries nothing
+    crash_site,            // power off of all hosts in the site of `node`
+    abandon_site,          // the passive one, for good
+    switch_site,           // pgcm switchover --site, to the one without the primary
+    cancel_switch,
+    take_over,  // pgcm recover in the site that `node` is not in, repeated for `lasts`
+    operation,  // no fault: the Order by which operations/ stores its record
 };
 // How a host stays for ever. Between hosts, a firewall may let connections through in one direction only.
 enum class Abandoned { dead, frozen, no_connections_in, no_connections_out };
@@ -124,6 +130,11 @@ struct Setting {
     // Standbys, as letters, that are never promoted.
     std::string nofailover;
     std::string maintenance;  // after `pgcm pause NODE`: commits wait for them only as a last resort
+    std::string copies;       // they have no vote either
+    std::string cascaded;     // those of them that follow the first one
+    std::string second_site;  // nodes and witnesses that are passive at first; round_trip is that between the sites
+    bool has_sites() const { return !second_site.empty(); }
+    std::string site_of(int host) const { return has(second_site, host) ? "B" : "A"; }
     // Commits go on waiting by the old synchronous_standby_names for a while after the new ones are shown.
     bool late_names = false;
     // A minority is abandoned, and clients must commit again with the others (liveness.cpp).
@@ -178,9 +189,12 @@ enum class Worlds {
     guaranteed,    // defects stay, and a host dies that the guarantee says may fail
     mixed,         // the primary is abandoned in a cluster that is strict, or partly so, but has no promises
     adaptive,      // two nodes and a third vote: all kinds above that apply, and a third voter that loses its data
+    sites,         // two sites with switches and takeovers, or one with non-voting and cascading standbys
     calm,          // an hour with the default timings, and what every cluster must bear without a failover
 };
 Scenario draw(std::uint64_t seed, Worlds worlds = Worlds::usual);
+// Of Worlds::sites, with the faults of a world of Worlds::defaults.
+Scenario with_sites(Scenario scenario);
 std::string write(const Scenario& scenario);
 // Of the text above a line of dashes. Throws std::runtime_error with the line.
 Scenario read(const std::string& text);

@@ -26,11 +26,29 @@ Time parse_seconds(const std::string& text) {
     return Time{static_cast<std::int64_t>(std::stod(text) * 1e9 + 0.5)};
 }
 
+// The settings that name hosts by their letters.
+const std::map<std::string, std::string Setting::*> host_lists{
+    {"strict_files", &Setting::strict_files},
+    {"two_syncs", &Setting::two_syncs},
+    {"misnamed", &Setting::misnamed},
+    {"unreadable", &Setting::unreadable},
+    {"older", &Setting::older},
+    {"outside", &Setting::outside},
+    {"nofailover", &Setting::nofailover},
+    {"maintenance", &Setting::maintenance},
+    {"copies", &Setting::copies},
+    {"cascaded", &Setting::cascaded},
+    {"second_site", &Setting::second_site},
+    {"hosts_witness", &Setting::hosts_witness},
+};
+
 void read_setting(Scenario& scenario, const std::string& key, const std::string& value) {
     auto& s = scenario.setting;
     const auto duration = [&] { return milliseconds{std::stoll(value)}; };
     if (key == "seed")
         scenario.seed = std::stoull(value);
+    else if (host_lists.contains(key))
+        s.*host_lists.at(key) = value;
     else if (key == "nodes")
         s.nodes = std::stoi(value);
     else if (key == "witnesses")
@@ -59,22 +77,6 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.quorum = from_name<Quorum>(value).value();
     else if (key == "trust_refused")
         s.trust_refused = value == "1";
-    else if (key == "strict_files")
-        s.strict_files = value;
-    else if (key == "two_syncs")
-        s.two_syncs = value;
-    else if (key == "misnamed")
-        s.misnamed = value;
-    else if (key == "unreadable")
-        s.unreadable = value;
-    else if (key == "older")
-        s.older = value;
-    else if (key == "outside")
-        s.outside = value;
-    else if (key == "nofailover")
-        s.nofailover = value;
-    else if (key == "maintenance")
-        s.maintenance = value;
     else if (key == "late_names")
         s.late_names = value == "1";
     else if (key == "reconfigured")
@@ -93,8 +95,6 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.wal_kept = std::stoi(value);
     else if (key == "suspect")
         s.suspect_after = duration();
-    else if (key == "hosts_witness")
-        s.hosts_witness = value;
     else if (key == "most_promotions")
         s.most_promotions = std::stoi(value);
     else if (key == "promotion_by")
@@ -133,14 +133,10 @@ std::string write(const Scenario& scenario) {
         << " on_crash=" << name_of(s.on_crash) << " strict=" << s.strict << " trust_refused=" << s.trust_refused;
     if (s.quorum != Quorum::majority) out << " quorum=" << name_of(s.quorum);
     for (const auto& [node, ttl] : s.shorter_ttl) out << " ttl_" << letter_of(node) << "=" << ttl.count();
-    if (!s.strict_files.empty()) out << " strict_files=" << s.strict_files;
-    if (!s.two_syncs.empty()) out << " two_syncs=" << s.two_syncs;
-    if (!s.misnamed.empty()) out << " misnamed=" << s.misnamed;
-    if (!s.unreadable.empty()) out << " unreadable=" << s.unreadable;
-    if (!s.older.empty()) out << " older=" << s.older;
-    if (!s.outside.empty()) out << " outside=" << s.outside;
-    if (!s.nofailover.empty()) out << " nofailover=" << s.nofailover;
-    if (!s.maintenance.empty()) out << " maintenance=" << s.maintenance;
+    for (const auto& [key, list] : host_lists)
+        if (!(s.*list).empty()) out << " " << key << "=" << s.*list;
+    if (s.has_sites() && !s.liveness)
+        out << " round_trip=" << s.round_trip.count() << " suspect=" << s.suspect_after.count();
     if (s.adaptive) out << " adaptive=1";
     if (s.etcd) out << " etcd=1";
     if (s.late_names) out << " late_names=1";
@@ -150,7 +146,6 @@ std::string write(const Scenario& scenario) {
         out << " liveness=1 round_trip=" << s.round_trip.count() << " repair=" << s.repair_takes.count()
             << " wal_kept=" << s.wal_kept << " suspect=" << s.suspect_after.count();
     if (s.loses) out << " loses=" << letter_of(*s.loses);
-    if (!s.hosts_witness.empty()) out << " hosts_witness=" << s.hosts_witness;
     if (s.most_promotions) out << " most_promotions=" << *s.most_promotions;
     if (s.promotion_by) out << " promotion_by=" << s.promotion_by->count();
     if (s.commit_by) out << " commit_by=" << s.commit_by->count();

@@ -59,7 +59,8 @@ struct Server {
     bool has_unfinished_rejoin = false;  // as operation.json says
     std::optional<std::size_t> garbled;  // the record at which its replay and its stream end
     bool has_other_libc = false;
-    unsigned life = 0;  // counts starts and ends of the postmaster
+    bool is_locked_by_recovery = false;  // pgcm recover has its session here
+    unsigned life = 0;                   // counts starts and ends of the postmaster
     bool promoting = false;
 
     // on disk
@@ -132,6 +133,7 @@ struct Server {
     void end_sessions() {
         sessions.clear();
         words.clear();
+        is_locked_by_recovery = false;
         looks.assign(looks.size(), false);
     }
     const Word* word_of(int from) const {

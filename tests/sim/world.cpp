@@ -87,7 +87,8 @@ void World::send(int from, int to, std::function<void()> what) {
     if (slow) delay = dice.between(1ms, 300ms);
     const bool lossy = from != to && (host(from).lossy_link || host(to).lossy_link);
     for (Time timeout = 200ms; lossy && dice.chance(0.1); timeout *= 2) delay += timeout;
-    if (from != to) delay += Time{setting.round_trip} / 2;
+    const bool is_far = setting.has_sites() ? setting.site_of(from) != setting.site_of(to) : from != to;
+    if (is_far) delay += Time{setting.round_trip} / 2;
     if (from != to) sent_.push_back(schedule.now());
     if (const auto fate = scenario.messages.find(sent_.size()); from != to && fate != scenario.messages.end()) {
         if (fate->second == Fate::lost) return;

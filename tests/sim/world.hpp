@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "failover/membership/etcd_vote_change.hpp"
+#include "failover/membership/recovery.hpp"
 #include "model/decision.hpp"
 #include "model/transition.hpp"
 #include "model/view.hpp"
@@ -75,8 +76,9 @@ struct Host {
     Time disk_takes{2ms};
     Time stop_takes{20ms}, start_takes{60ms}, replay_takes{100us};
     GuardProcess guard;
-    std::optional<WallTime> resumed;  // which pause was ended by a file on this host
-    unsigned command_since = 0;       // in which boot a command by hand has the lock operation.lock; 0: none has it
+    std::optional<WallTime> resumed;            // which pause was ended by a file on this host
+    std::optional<BootTime> site_confirmed_at;  // by the operator, in this boot
+    unsigned command_since = 0;  // in which boot a command by hand has the lock operation.lock; 0: none has it
     bool runs_command() const { return on && command_since == boots; }
 };
 
@@ -86,6 +88,7 @@ struct Members {
     std::string nodes;
     std::string counted;  // those that commits may wait for
     std::string witnesses;
+    std::string passive;
     std::optional<int> proposed_witness;  // has no vote yet
     // The cluster-wide keys; without them each node has those of the Setting.
     struct Rules {
@@ -99,6 +102,8 @@ struct Members {
     bool has(int host) const { return Setting::has(nodes, host) || Setting::has(witnesses, host); }
 };
 Members first_members(const Setting& setting);
+// A member that is neither passive nor a non-voting standby.
+bool has_vote(const Setting& setting, const Members& members, int host);
 
 // What a person asks for: one of the settings of pgcm's role, and its value; empty: it is reset.
 struct Order {
@@ -228,6 +233,35 @@ class World {
     void finish_joins();
     std::map<int, std::weak_ptr<Change>> turns_;  // at each server: who may change the list there
     Members newest_members() const;
+
+    // sites.cpp
+    bool strike_site(const Fault& fault, int node);
+    std::vector<int> hosts_in(const std::string& site) const;
+    void continue_switch();
+    void take_switch_step(int primary);
+    void try_takeover(const std::string& site, Time until);
+    void take_over(int node, const failover::RecoveryPlan& plan);
+    void store_takeover(int node, const failover::RecoveryPlan& plan, const std::function<void()>& end);
+    void confirm_site();
+    void check_old_site(int node, Record row);
+    std::string obstacle_to_sites();
+    std::string obstacle_to_standbys(int primary, const Members& members);
+    void await_sites();
+    struct SiteSwitch {
+        std::string site;
+        bool is_given_up = false;
+        Time busy_until{0};
+        std::optional<int> asked_to_lead{};
+    };
+    std::optional<SiteSwitch> switch_;
+    struct Takeover {
+        Term term = 0;
+        bool old_site_was_down = false;
+        std::optional<Time> contact_since{};  // of the old primary's agent with the new one's server
+    };
+    std::optional<Takeover> takeover_;
+    std::vector<Record> left_behind_;  // acknowledged rows that the takeover has lost
+
     void resume(int host);
     void resume_all();
     std::optional<Pause> pause_shown_to(int host) const;
@@ -283,9 +317,10 @@ class World {
     // Of the voters by whose list the node's agent works.
     int majority(int node) const;
     bool needs_lease(int node) const;
-    bool is_voter(const Members& members, int host) const { return members.has(host); }
+    bool is_voter(const Members& members, int host) const { return has_vote(setting, members, host); }
     int voters(const Members& members) const {
-        return static_cast<int>(members.nodes.size() + members.witnesses.size());
+        return static_cast<int>(members.nodes.size() + members.witnesses.size() - members.passive.size() -
+                                setting.copies.size());
     }
     Time unleased_for() const;
     Time longest_vote() const;

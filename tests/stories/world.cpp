@@ -106,8 +106,17 @@ void World::node(const NodeName& name, Words& words) {
         for (auto& known : *group)
             if (known.name == name) configured = &known;
     describe(nodes_[at], *configured, words);
+    list_site_members();
     if (nodes_[at].follows && find(*nodes_[at].follows) == nullptr && nodes_[at].follows->str() != "elsewhere")
         words.wrong("follows a node that is not in the story (say \"elsewhere\" for one outside the cluster)");
+}
+
+void World::list_site_members() {
+    policy.site_members.clear();
+    if (std::ranges::none_of(nodes_, &Node::passive)) return;
+    for (const auto& node : nodes_)
+        if (const auto* member = policy.find(node.truth.node))
+            policy.site_members.push_back({member->name, member->site, node.passive, false, true, true, true});
 }
 
 void World::cut(Words& words) {

@@ -20,6 +20,7 @@ struct Node {
     LocalHost host;     // what its own agent sees of it
     bool witness = false;  // a voter that is no node: no agent, no data of the cluster
     bool copy = false;     // never leads, and no commit waits for it
+    bool passive = false;  // a copy because of its site
     std::optional<NodeName> follows;
     std::optional<std::string> sync_state;  // as its primary lists it
     std::optional<std::string> called;      // the application_name of its walreceiver, where it is not the node's
@@ -64,6 +65,7 @@ class World {
     void cluster(Words& words);
     void node(const NodeName& name, Words& words);
     void add(const NodeName& name, const Words& words);
+    void list_site_members();
     void cut(Words& words);
     void settle(BootTime now);  // keeps Node::quiet_since
     Stream stream(const Node& standby) const;

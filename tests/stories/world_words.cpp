@@ -84,6 +84,7 @@ const std::map<std::string, Plain, std::less<>>& plain_words() {
          [](Line& line) {
              if (!line.node.copy) line.words.wrong("a copy is one from its first line on");
          }},
+        {"passive", [](Line& line) { line.node.passive = true; }},
         {"uses_slot", [](Line& line) { line.node.truth.primary_slot_name = "pgcm_" + line.node.truth.node.str(); }},
         {"detached", [](Line& line) { line.node.follows.reset(); }},
         {"untracked", [](Line& line) { line.node.truth.hides_agent_status = true; }},
@@ -345,6 +346,7 @@ const KeyedWords& host_words() {
              line.node.host.disk_error = value == "full" ? "no space is left" : "";
              line.node.host.message = value == "stalled" ? "the data directory did not answer" : "";
          }},
+        {"site", [](Line& line, const std::string& value) { line.policy.site = value; }},
         {"priority",
          [](Line& line, const std::string& value) {
              line.policy.priority = static_cast<int>(line.words.number(value));

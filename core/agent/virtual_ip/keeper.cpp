@@ -21,7 +21,7 @@ void request_address_privileges() {
 }  // namespace
 
 VirtualIpKeeper::VirtualIpKeeper(const config::Config& config, const Clock& clock, node::Log& log)
-    : config_(config), clock_(clock), log_(log), address_(boost::asio::ip::make_address(config.network.virtual_ip)) {
+    : config_(config), clock_(clock), log_(log), address_(boost::asio::ip::make_address(config.local_virtual_ip())) {
     stop_passing_on_capabilities();  // to the server
     thread_ = std::thread{[this] { work(); }};
 }
@@ -52,7 +52,7 @@ void VirtualIpKeeper::observe(const View& view) {
 void VirtualIpKeeper::log_changes(const Status& status) {
     if (status.is_assigned != logged_.is_assigned)
         log_.say(node::Level::info, "virtual_ip",
-                 (status.is_assigned ? "this host has " : "this host no longer has ") + config_.network.virtual_ip);
+                 (status.is_assigned ? "this host has " : "this host no longer has ") + address_.to_string());
     if (status.failure && (!logged_.failure || logged_.failure->what != status.failure->what))
         log_.say(node::Level::warning, "virtual_ip", status.failure->what, {{"hint", status.failure->hint}});
     logged_ = status;
@@ -89,7 +89,7 @@ Result<unsigned> VirtualIpKeeper::choose_interface(const std::vector<InterfaceAd
     if (!interface) return fail(interface.error());
     if (*interface) return **interface;
     if (!config_.network.interface.empty()) return interface_index(config_.network.interface);
-    return fail("no interface has a subnet with " + config_.network.virtual_ip,
+    return fail("no interface has a subnet with " + address_.to_string(),
                 "correct network.virtual_ip, or set network.interface");
 }
 

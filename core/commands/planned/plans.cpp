@@ -8,7 +8,11 @@
 #include "failover/alerts.hpp"
 #include "failover/maintenance.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/membership/site_switch.hpp"
+#include "failover/soundness.hpp"
 #include "node/pooler/pause.hpp"
+#include "operation/site_steps.hpp"
+#include "output/words.hpp"
 #include "server/databases.hpp"
 
 namespace pgcm::commands {
@@ -93,6 +97,17 @@ Result<std::vector<NodeName>> standbys_to_restart(const View& view, const Policy
     return standbys;
 }
 
+// What would make the switchover fail, or leave clients without a server, after votes have moved already.
+std::string against_nodes_of(const std::string& site, const Observation& primary, const View& view,
+                             const config::Config& config) {
+    for (const auto& node : config.nodes) {
+        if (node.site != site || !node.needs_routes() || node.name == primary.node) continue;
+        if (failover::needs_forced_switchover(*view.find(node.name), primary, view))
+            return output::words(failover::defect_of(node.name, view));
+    }
+    return {};
+}
+
 }  // namespace
 
 Result<operation::PlannedOperation> plan_rolling_restart(operation::BlockingCluster& cluster, bool only_pending) {
@@ -142,6 +157,42 @@ Result<operation::PlannedOperation> plan_scheduled_switchover(operation::Blockin
                                               to ? "switchover to " + to->str() : "switchover");
     operation.not_before = at;
     operation.steps.push_back(switchover_step(cluster, *primary, to));
+    return operation;
+}
+
+Result<operation::PlannedOperation> plan_site_switch(operation::BlockingCluster& cluster,
+                                                     const operation::SiteGoal& goal, bool accepts_losses) {
+    const auto primary = primary_that_can_operate(cluster);
+    if (!primary) return fail(primary.error());
+    const auto& view = cluster.view();
+    const auto& config = cluster.config();
+    const auto& policy = config.policy;
+
+    auto operation = operation::new_operation(operation::OperationKind::site_switch, "switchover to site " + goal.site);
+    operation.goal = goal;
+    operation.steps = operation::site_switch_steps(goal, *primary, view, policy);
+    const bool moves_primary = config.find(*primary)->site != goal.site;
+    if (!moves_primary && operation.steps.size() == 1)
+        return fail(ErrorCode::refused, "site " + goal.site + " is the active one already",
+                    "to change the primary within it: pgcm switchover --to NODE");
+    if (!moves_primary) return operation;
+
+    auto obstacle = failover::against_site_switch(goal.site, view, policy, accepts_losses);
+    if (obstacle.empty() && !accepts_losses) obstacle = against_nodes_of(goal.site, *view.find(*primary), view, config);
+    if (obstacle.empty() && operation.steps.empty()) obstacle = "too few of its promotable nodes are up";
+    const auto switchover =
+        std::ranges::find(operation.steps, operation::PlannedStepKind::switchover, &operation::PlannedStep::kind);
+    if (obstacle.empty() && goal.primary && switchover->argument != goal.primary->str())
+        obstacle = goal.primary->str() + " is down, or may not be promoted";
+    if (!obstacle.empty())
+        return fail(ErrorCode::refused, fmt::format("cannot switch over to site {}: {}", goal.site, obstacle),
+                    "see `pgcm status`; --force accepts a site with a majority up; if the active site is lost, run "
+                    "`pgcm recover`");
+    if (auto usable = check_poolers(cluster); !usable) return fail(usable.error());
+
+    *switchover = switchover_step(cluster, *primary, NodeName::make(switchover->argument).value());
+    if (const auto lost = failover::assess_logical_slots(view, NodeName::make(switchover->argument).value()))
+        switchover->what += "; " + output::words(*lost);
     return operation;
 }
 

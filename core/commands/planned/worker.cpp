@@ -6,6 +6,7 @@
 #include "commands/restart.hpp"
 #include "config/load.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/membership/site_switch.hpp"
 #include "model/json_reader.hpp"
 #include "model/request_expiry.hpp"
 #include "operation/command_lock.hpp"
@@ -65,6 +66,9 @@ class PlannedTasks final : public operation::PlannedCoordinator {
     }
 
     Detail execute(const operation::PlannedStep& step) override {
+        if (step.kind == operation::PlannedStepKind::verify_site) return verify_site(step.argument);
+        if (step.kind == operation::PlannedStepKind::activate) return set_passive(step.node, false);
+        if (step.kind == operation::PlannedStepKind::passivate) return set_passive(step.node, true);
         if (config().find(step.node) == nullptr) return fail(step.node.str() + " is no longer a node of the cluster");
         wait_for_earlier_requests();
         const auto primary = cluster_.primary();
@@ -149,16 +153,44 @@ class PlannedTasks final : public operation::PlannedCoordinator {
                       : failover::switchover_target(view, State{}, config().policy).has_value();
         });
         const auto done = switch_over(config(), {.to = to ? std::optional{*to} : std::nullopt});
+        cluster_.probe();
         if (!done) return fail(done.error());
         if (auto restarted = verify_restart(step); !restarted) return fail(restarted.error());
-        cluster_.probe();
-        return cluster_.primary().value_or(NodeName{}).str() + " is the primary";
+        const auto outage = done->report.outage;
+        return cluster_.primary().value_or(NodeName{}).str() + " is the primary" +
+               (outage && operation_.goal ? "; writes were unavailable for " + output::duration(*outage) : "");
     }
 
     Detail begin_maintenance(const operation::PlannedStep& step) {
         const auto done = change_members(config(), {.alters = {{step.node, {"maintenance=" + step.argument}}}});
         return done.map(
             [&](const CommandResult&) { return "end it with: pgcm resume " + shell_quoted(step.node.str()); });
+    }
+
+    Detail set_passive(const NodeName& member, bool is_passive) {
+        wait_for_earlier_requests();
+        const auto done = change_members(config(), {.alters = {{member, {fmt::format("passive={}", is_passive)}}}});
+
+        // The next step is planned by the membership that the local agent has stored.
+        cluster_.wait_until(config().command_timeout, [this](const View& view) {
+            const auto stored = config::kept_members(config().state_dir, config().cluster);
+            return stored && stored->edition >= view.local_node()->members;
+        });
+        return done.map([](const CommandResult&) { return std::string{}; });
+    }
+
+    Detail verify_site(const std::string& site) {
+        if (config().policy.is_in_transition)
+            if (auto settled = set_passive(*config().local, false); !settled) return settled;
+
+        std::string obstacle;
+        cluster_.wait_until(config().policy.follow_check_after, [&](const View& view) {
+            obstacle = failover::against_active_site(site, view, config().policy);
+            return obstacle.empty();
+        });
+        if (!obstacle.empty()) return fail(obstacle, "pgcm status");
+        judge_site_switch();
+        return cluster_.primary().value_or(NodeName{}).str() + " is the primary";
     }
 
     operation::BlockingCluster& servers_;

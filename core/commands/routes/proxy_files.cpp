@@ -84,7 +84,7 @@ Result<bool> update_pgbouncer(const std::string& directory, const config::Config
         const auto address = node::client_address(member);
         const auto text = read_as_owner(directory + "/" + node::route_file_name(address));
         if (!text) return fail(text.error());
-        if (!*text || member.is_copy()) continue;
+        if (!*text || !member.can_lead()) continue;
 
         // Somebody is copying it here.
         if (!(*text)->ends_with('\n') || (*text)->find(node::node_database_prefix) == std::string::npos) return false;

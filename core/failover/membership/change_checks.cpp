@@ -95,7 +95,7 @@ std::string outdated_agent(const View& view, int least_protocol) {
 
 std::string with_protocol_version(std::string message) {
     if (word_in(message).empty()) message += " |";
-    return message + fmt::format(" protocol={}", protocol_with_virtual_ip);
+    return message + fmt::format(" protocol={}", protocol_with_sites);
 }
 
 std::string against_primary_rules(const Observation& primary, Edition edition) {

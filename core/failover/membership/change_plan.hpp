@@ -5,7 +5,7 @@
 namespace pgcm::failover {
 
 // What agents publish of their release. The first also has transitions and witness records.
-inline constexpr int protocol_with_cluster_keys = 2, protocol_with_adaptive = 3, protocol_with_virtual_ip = 4;
+inline constexpr int protocol_with_cluster_keys = 2, protocol_with_adaptive = 3, protocol_with_sites = 4;
 
 struct ChangeRequest {
     Policy current;                          // of the newest version, without its transition

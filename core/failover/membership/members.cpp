@@ -46,9 +46,11 @@ Term term_of_lease(const View& view) {
 const Observation* newest_list(const View& view, const Policy& policy) {
     const auto system = cluster_system(view);
     const Observation* newest = nullptr;
-    for (const auto& node : view.nodes) {
-        if (node.reach != Reach::accepting || other_system(node, system) || node.members <= policy.members) continue;
-        if (newest == nullptr || node.members > newest->members) newest = &node;
+    for (const auto* node : view.servers()) {
+        // A node that has missed a switch of sites may find the newer list only on those that it takes for passive.
+        if (policy.find_copy(node->node) != nullptr && !policy.is_passive(node->node)) continue;
+        if (node->reach != Reach::accepting || other_system(*node, system) || node->members <= policy.members) continue;
+        if (newest == nullptr || node->members > newest->members) newest = node;
     }
     return newest;
 }

@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <limits>
 #include <tuple>
+#include <utility>
 
 #include "failover/membership/members.hpp"
+#include "failover/membership/site_switch.hpp"
 #include "failover/promises.hpp"
 #include "failover/rules.hpp"
 #include "failover/update_state.hpp"
+#include "model/relay.hpp"
 #include "model/sync_set.hpp"
 
 namespace pgcm::failover {
@@ -52,7 +55,10 @@ std::optional<RecoveryRefusal> against_need(const View& view, const Survivors& s
     const auto& local = *view.local;
     const auto term = policy.members.term;
     const bool is_recovered_version = term != 0 && term % recovery_term_step == 0 && policy.members.number == 1;
-    if (is_recovered_version && survivors.size() == view.servers().size())
+    const auto survives = [&](const Observation& node) { return std::ranges::count(survivors, &node) > 0; };
+    const bool is_whole = policy.has_passive_members() ? std::ranges::all_of(view.nodes, survives)
+                                                       : survivors.size() == view.servers().size();
+    if (is_recovered_version && is_whole && !policy.is_passive(local))
         return RecoveryRefusal{RecoveryObstacle::already_recovered, local};
 
     for (const auto* node : survivors)
@@ -66,7 +72,8 @@ std::optional<RecoveryRefusal> against_survivors(const View& view, const Survivo
     const auto* local = view.local_node();
     if (local->reach != Reach::accepting) return RecoveryRefusal{RecoveryObstacle::local_down, local->node};
     // Without a lease a primary outlasts its majority, but needs a recovery to change the membership.
-    if (local->role == Role::primary && policy.quorum == Quorum::majority)
+    // Nor does anybody fence a passive node that an interrupted takeover has promoted.
+    if (local->role == Role::primary && policy.quorum == Quorum::majority && !policy.is_passive(local->node))
         return RecoveryRefusal{RecoveryObstacle::fence_pending, local->node};
     if (const auto* newest = newest_list(view, policy))
         return RecoveryRefusal{RecoveryObstacle::membership_outdated, newest->node};
@@ -84,6 +91,30 @@ std::optional<RecoveryRefusal> against_survivors(const View& view, const Survivo
     const auto* best = local->role == Role::primary ? local : best_survivor(local, survivors);
     if (best != local) return RecoveryRefusal{RecoveryObstacle::better_survivor, best->node};
     return std::nullopt;
+}
+
+// The whole site, if what is left of it can keep a lease and commit. Otherwise only its nodes that have survived.
+std::vector<NodeName> active_after_takeover(const RecoveryPlan& plan, const View& view, const Policy& policy) {
+    std::vector<NodeName> whole_site, survivors;
+    std::size_t voters = 0, voters_up = 0, leaders_up = 0;
+    for (const auto& member : policy.site_members) {
+        if (member.site != policy.find(*view.local)->site) continue;
+        const bool survives = std::ranges::count(plan.survivors, member.name) > 0;
+        whole_site.push_back(member.name);
+        if (survives) survivors.push_back(member.name);
+        if (!member.votes) continue;
+
+        voters += 1;
+        voters_up += survives || (member.is_witness && is_up(member, view)) ? 1U : 0U;
+        leaders_up += survives && member.leads ? 1U : 0U;
+        // A witness that has voted for the lost site goes on doing so, unless it can be told of the takeover.
+        if (member.is_witness && !member.is_passive && !is_up(member, view)) whole_site.pop_back();
+    }
+
+    const auto leaders =
+        std::ranges::count_if(whole_site, [&](const NodeName& name) { return policy.find_site_member(name)->leads; });
+    const bool has_standbys = leaders_up >= 2 && std::cmp_greater(2 * leaders_up, leaders);
+    return has_standbys && 2 * voters_up > voters ? whole_site : survivors;
 }
 
 bool agent_has_membership(const Observation& node, const Policy& policy) {
@@ -126,6 +157,7 @@ tl::expected<RecoveryPlan, RecoveryRefusal> plan_recovery(const View& view, cons
         return tl::unexpected{RecoveryRefusal{RecoveryObstacle::terms_exhausted, *view.local}};
 
     plan.version = {(recoveries + 1) * recovery_term_step, 1};
+    if (policy.has_passive_members()) plan.active = active_after_takeover(plan, view, policy);
     return plan;
 }
 
@@ -142,7 +174,9 @@ bool is_recovery_complete(const View& view, const Policy& policy) {
         return false;
 
     const auto is_ready = [&](const Observation* node) {
-        const auto& upstream = source_of(*policy.find(node->node), view, primary);
+        if (policy.has_passive_members() && (policy.is_passive(node->node) || node->reach != Reach::accepting))
+            return true;
+        const auto& upstream = source_of(*policy.find(node->node), view, primary, policy);
         return agent_has_membership(*node, policy) && (node == &primary || streams(*node, upstream, policy));
     };
     return can_commit(primary) && std::ranges::all_of(view.servers(), is_ready);
@@ -164,6 +198,7 @@ State state_after_recovery(const State& state, Edition version) {
 
     // Promises stay: one of them may have been given since the recovery.
     State fresh;
+    fresh.predates_recovery = true;  // until track_sites() sees the local server
     fresh.system_identifier = state.system_identifier;
     fresh.promise = state.promise;
     fresh.promise_is_final = state.promise_is_final;

@@ -55,6 +55,9 @@ struct RecoveryPlan {
     std::vector<NodeName> survivors;
     std::vector<NodeName> lost;  // nodes, without witnesses
     Edition version;             // of the new membership; its term is also that of the promotion
+    // With passive members it is a takeover: these nodes and witnesses become active, and all others passive.
+    std::vector<NodeName> active{};
+    bool is_takeover() const { return !active.empty(); }
     bool operator==(const RecoveryPlan&) const = default;
 };
 
@@ -66,6 +69,7 @@ bool reaches_majority(const View& view);
 tl::expected<RecoveryPlan, RecoveryRefusal> plan_recovery(const View& view, const State& state, const Policy& policy);
 
 // One primary can commit, has its lease if it needs one, and all members stream and use the membership of `policy`.
+// After a takeover, those that are passive or down do not count.
 bool is_recovery_complete(const View& view, const Policy& policy);
 
 // A server that shows a recovery after that membership version; null: there is none.

@@ -79,7 +79,8 @@ function rows(nodes) {
     const row = table.rows[i] ?? table.appendChild(blank_row());
     row.className = node.reach === "accepting" ? node.role : "unknown";
     const lsn = node.role === "primary" ? node.written : node.received ?? node.replayed;
-    const values = [node.node, node.role, state(node), node.timeline, lsn, node.lag_bytes === null ? "" : bytes(node.lag_bytes),
+    const name = node.passive === undefined ? node.node : `${node.node} (${node.site}${node.passive ? ", passive" : ""})`;
+    const values = [name, node.role, state(node), node.timeline, lsn, node.lag_bytes === null ? "" : bytes(node.lag_bytes),
       node.sync_state, follows(node)];
     values.forEach((value, j) => show(row.cells[j], String(value ?? "") || "–"));
   });

@@ -58,10 +58,11 @@ function card({ node, x, y }, status) {
   group.append(drawn("rect", { class: `box ${kind}`, width: box.width, height: box.height, rx: 10 }));
   const name = node.node.length > 14 ? `${node.node.slice(0, 13)}…` : node.node;
   group.append(drawn("text", { class: "name", x: 14, y: 27 }, name));
-  const role = node.witness ? (well ? "witness" : `witness, ${node.reach}`) : well ? node.role : node.reach;
+  const part = node.passive ? "passive" : node.role;
+  const role = node.witness ? (well ? "witness" : `witness, ${node.reach}`) : well ? part : node.reach;
   group.append(drawn("text", { class: "small", x: 14, y: 48 }, role + (well && node.timeline ? `, timeline ${node.timeline}` : "")));
   // The lease is a majority of votes: each voter shows whether the holder has its own.
-  if (status.majority) {
+  if (status.majority && !node.passive) {
     const holder = status.majority.holder;
     const held = holder !== null && node.vote?.holder === holder;
     group.append(drawn("circle", { class: held ? "vote" : "vote none", cx: box.width - 20, cy: 22, r: 7 }));

@@ -60,7 +60,7 @@ boost::asio::awaitable<std::vector<NodeName>> nodes_at(Address address, const co
 
 Result<void> check_pooler_files(const PoolerState& state, const config::Pooler& pooler, const config::Config& config) {
     for (const auto& node : config.nodes) {
-        if (node.is_copy() || std::ranges::count(state.nodes, client_address(node)) > 0) continue;
+        if (!node.can_lead() || std::ranges::count(state.nodes, client_address(node)) > 0) continue;
 
         std::string hint = pooler_files_hint;
         if (node.nofailover) hint += "; then allow its promotion: pgcm alter " + node.name.str() + " nofailover=false";

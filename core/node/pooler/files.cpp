@@ -69,7 +69,7 @@ std::string route_entries(const Address& address, const std::vector<std::string>
 std::vector<Address> promotable_addresses(const config::Config& config) {
     std::vector<Address> addresses;
     for (const auto& node : config.nodes)
-        if (!node.is_copy()) addresses.push_back(client_address(node));
+        if (node.can_lead()) addresses.push_back(client_address(node));
     return addresses;
 }
 

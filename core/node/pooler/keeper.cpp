@@ -71,6 +71,7 @@ void PoolerKeeper::wake() {
 
 void PoolerKeeper::observe(const View& view) {
     if (poolers_.empty()) return;
+    track_passive_nodes(view);
     const auto before = std::exchange(route_, failover::client_route(view, config_.policy));
 
     if (route_ && resume_after_ && route_->seen_at >= *resume_after_) {
@@ -87,6 +88,24 @@ void PoolerKeeper::observe(const View& view) {
         pooler.wrong_since.reset();
     }
     wake();
+}
+
+void PoolerKeeper::track_passive_nodes(const View& view) {
+    for (const auto& node : view.copies) {
+        if (!config_.policy.is_passive(node.node)) continue;
+        const bool is_standby = accepts_as(Role::standby, node);
+        if (is_standby || may_have_taken_over_.contains(node.node)) may_have_taken_over_[node.node] = !is_standby;
+    }
+}
+
+// Only the agents of a site that has taken over point a pooler at a node that is passive here.
+Result<void> PoolerKeeper::check_no_takeover(const Tended& pooler, const PoolerState& state) const {
+    for (const auto& [node, may_lead] : may_have_taken_over_)
+        if (may_lead && !state.nodes.empty() && state.route == client_address(*config_.find(node)))
+            return fail(fmt::format("pooler {} points at {}, whose site may have taken over",
+                                    pooler.console.pooler().name.str(), node.str()),
+                        "if it has, stop this site; otherwise restart that pooler");
+    return {};
 }
 
 asio::awaitable<Result<void>> PoolerKeeper::pause() {
@@ -163,6 +182,7 @@ PoolerKeeper::Task PoolerKeeper::tend(Tended& pooler) {
     else if (!pooler.wrong_since)
         pooler.wrong_since = clock_.now();
 
+    if (auto is_ours = check_no_takeover(pooler, *state); !is_ours) co_return is_ours;
     Result<void> done;
     if (may_repoint(pooler)) {
         done = co_await repoint(pooler, *state, route_->primary);

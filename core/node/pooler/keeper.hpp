@@ -57,6 +57,8 @@ class PoolerKeeper {
     boost::asio::awaitable<void> poll(Tended& pooler);
     Task tend(Tended& pooler);
     bool may_repoint(const Tended& pooler) const;
+    void track_passive_nodes(const View& view);
+    Result<void> check_no_takeover(const Tended& pooler, const PoolerState& state) const;
     Task repoint(Tended& pooler, PoolerState state, NodeName primary);
     Task end_abandoned_pause(Tended& pooler, PoolerState state);
     Task check(Tended& pooler, PoolerState state);
@@ -70,6 +72,7 @@ class PoolerKeeper {
     Log& log_;
     std::list<Tended> poolers_;
     std::optional<failover::ClientRoute> route_;
+    std::map<NodeName, bool> may_have_taken_over_;  // of each passive node that was seen as a standby
     std::shared_ptr<PoolerPause> pause_;
     std::optional<BootTime> resume_after_;
     bool stopped_ = false;

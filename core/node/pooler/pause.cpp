@@ -17,6 +17,13 @@ namespace {
 
 constexpr milliseconds pause_heartbeat_interval = 200ms;
 
+// The loss of a passive site must not block the planned work of the active one.
+asio::awaitable<bool> can_do_without(PoolerConsole& console, const config::Config& config) {
+    if (!config.is_passive_site(console.pooler().site)) co_return false;
+    const auto state = co_await console.state();
+    co_return !state;
+}
+
 asio::awaitable<Result<PoolerState>> usable_state(PoolerConsole& console, const config::Config& config) {
     auto state = co_await console.state();
     if (!state) co_return fail(ErrorCode::refused, state.error().what, state.error().hint);
@@ -45,6 +52,7 @@ asio::awaitable<Result<void>> check_poolers(const config::Config& config) {
     const auto executor = co_await asio::this_coro::executor;
     for (const auto& pooler : config.poolers) {
         PoolerConsole console{executor, config, pooler};
+        if (co_await can_do_without(console, config)) continue;
         const auto state = co_await usable_state(console, config);
         if (!state) co_return fail(state.error());
         auto follows = co_await check_pooler(console, *state, config, StrayEntries::on_primary);
@@ -133,8 +141,10 @@ asio::awaitable<Result<void>> PoolerPause::begin(milliseconds limit) {
         return {};
     };
     for (const auto& pooler : config_.poolers) {
-        members_.push_back(std::make_shared<Member>(executor_, config_, pooler));
-        co_await connect(members_.back(), config_);
+        const auto member = std::make_shared<Member>(executor_, config_, pooler);
+        if (co_await can_do_without(member->console, config_)) continue;
+        members_.push_back(member);
+        co_await connect(member, config_);
     }
     if (first_failure()) co_await pause_all(limit);
 

@@ -8,6 +8,7 @@
 #include "os/process.hpp"
 #include "server/data_directory/child_functions.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/lost_commits.hpp"
 #include "server/data_directory/own_files.hpp"
 #include "server/data_directory/recovery_settings.hpp"
 #include "server/data_directory/runtime_files.hpp"
@@ -200,6 +201,9 @@ asio::awaitable<Result<void>> DataDirectory::save_wal_files(std::vector<std::str
 }
 asio::awaitable<Result<bool>> DataDirectory::save_diverged_wal(std::optional<TimelineSwitch> fork, std::string path) {
     return call(long_change(), server::save_diverged_wal, files(), fork, std::move(path));
+}
+asio::awaitable<Result<bool>> DataDirectory::may_have_commits_after(TimelineSwitch fork) {
+    return call(long_change(), server::may_have_commits_after, files(), fork);
 }
 asio::awaitable<Result<void>> DataDirectory::register_saved_wal(std::string line) {
     return call({.as_ourselves = true, .claims = true}, server::register_saved_wal, state_dir_, std::move(line));

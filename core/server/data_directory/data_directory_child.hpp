@@ -87,6 +87,7 @@ class DataDirectory {
     asio::awaitable<Result<std::string>> saved_wal_root();
     asio::awaitable<Result<void>> save_wal_files(std::vector<std::string> names, std::string path);
     asio::awaitable<Result<bool>> save_diverged_wal(std::optional<TimelineSwitch> fork, std::string path);
+    asio::awaitable<Result<bool>> may_have_commits_after(TimelineSwitch fork);
 
     // In pgcm's own part of the state directory, as pgcm's own user.
     asio::awaitable<Result<void>> write_operation(OperationFile file);

@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "os/files.hpp"
+#include "postgres/timeline_history.hpp"
 #include "server/data_directory/forked_segment.hpp"
 #include "server/data_directory/wal_archive.hpp"
 #include "server/data_directory/wal_files.hpp"
@@ -45,7 +46,21 @@ Result<void> start_without_archive(const ServerFiles& place, const std::string& 
     return set_parameters(place.data_dir, {{"restore_command", wrapper_text(wrapper, expiry)}});
 }
 
-// Error: timeout, if the archive hangs.
+// The server prefers the archive's files to its own, and replaces these. Error: timeout; or parted, if the archive has
+// another timeline with that number, as after a promotion on each side of a partition.
+Result<void> check_archived_history(const ServerFiles& place, const std::string& restore_command, Timeline timeline,
+                                    milliseconds timeout) {
+    const auto path = history_path(place, timeline);
+    const auto own = read_file(path).value_or(std::nullopt);
+    if (timeline <= Timeline{1} || !own) return {};
+
+    const auto archived = read_from_archive(place, restore_command, base_name(path), timeout);
+    if (!archived && archived.error().code == ErrorCode::timeout) return fail(archived.error());
+    if (!archived || postgres::read_history(*archived) == postgres::read_history(*own)) return {};
+    return fail(ErrorCode::parted, "the archive has another " + base_name(path));
+}
+
+// Error: timeout, if the archive hangs; parted, as above.
 Result<std::string> choose_target_timeline(const ServerFiles& place, const std::string& restore_command,
                                            milliseconds timeout) {
     if (restore_command.empty()) return "latest";
@@ -53,6 +68,7 @@ Result<std::string> choose_target_timeline(const ServerFiles& place, const std::
     if (!control) return "latest";
     const auto current = std::max(control->timeline, control->recovery_timeline).value_or(Timeline{1});
     const auto known = std::max(current, newest_known_timeline(place));
+    if (auto same = check_archived_history(place, restore_command, current, timeout); !same) return fail(same.error());
 
     const auto next = history_path(place, Timeline{known.value + 1});
     if (!exists(next).value_or(false)) {
@@ -120,9 +136,10 @@ Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout, Wa
     const auto settings = configured_all(place, {"restore_command", "recovery_target_timeline"});
     const auto& restore_command = settings.at("restore_command");
     auto target = choose_target_timeline(place, restore_command, timeout);
-    if (!target && target.error().code == ErrorCode::timeout)
-        target =
-            start_without_archive(place, restore_command, skip_archive_until).map([] { return std::string{"latest"}; });
+    if (!target && (target.error().code == ErrorCode::timeout || target.error().code == ErrorCode::parted)) {
+        const std::string instead = target.error().code == ErrorCode::timeout ? "latest" : "current";
+        target = start_without_archive(place, restore_command, skip_archive_until).map([&] { return instead; });
+    }
     if (!target) return fail(target.error());
     if (*target == settings.at("recovery_target_timeline")) return {};
     return set_parameters(place.data_dir, {{"recovery_target_timeline", *target}});

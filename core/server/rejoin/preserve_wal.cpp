@@ -1,4 +1,5 @@
 // Archives or saves the local WAL before a rewind or a clone destroys it.
+#include "postgres/timeline_history.hpp"
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/rejoin.hpp"
 
@@ -11,6 +12,18 @@ asio::awaitable<std::optional<TimelineSwitch>> Rejoin::proven_fork() {
     const auto objection = co_await against_the_fork();
     if (!objection.empty()) co_return std::nullopt;
     co_return TimelineSwitch{fork->timeline, fork->lsn};
+}
+
+Done Rejoin::check_no_commit_is_lost() {
+    if (!visible() || survey_.host.rewinding) co_return Result<void>{};
+    if (const auto fork = co_await proven_fork()) {
+        if (postgres::was_ended_by_restore(history_file_, *fork)) co_return Result<void>{};  // as the operator asked
+        const auto has_commits = co_await data().may_have_commits_after(*fork);
+        if (!has_commits) co_return fail(has_commits.error());
+        if (!*has_commits) co_return Result<void>{};
+    }
+    co_return fail(ErrorCode::parted, "the local server may have commits that " + primary_.called() + " lacks",
+                   "to discard them: pgcm demote");
 }
 
 // The same in all attempts of one rejoin.

@@ -377,6 +377,7 @@ Detail Rejoin::drop_peer_slots() {
 
 asio::awaitable<Result<OperationReport>> Rejoin::run(std::optional<OperationFile> previous) {
     auto done = co_await look();
+    if (done && request_.keeps_commits) done = co_await check_no_commit_is_lost();
     if (done) done = co_await persist_conflict();
     if (done && previous) done = co_await sync_earlier_recovery();
     if (!done) co_return fail(done.error());

@@ -56,6 +56,7 @@ class Rejoin {
     asio::awaitable<std::optional<TimelineSwitch>> proven_fork();
     Detail saved_wal_path(std::string kind);
     Done persist_conflict();
+    Done check_no_commit_is_lost();
     Detail archive_wal();
     Detail save_diverged_wal();
     Done preserve_wal();

@@ -129,7 +129,7 @@ TEST_F(Clients, reach_ipv6_addresses) {
     for (const auto format : {DsnFormat::libpq, DsnFormat::uri})
         EXPECT_EQ(conninfo(dsn(format)).addresses().at(0), (Address{"2001:db8::1", 5433}));
     EXPECT_TRUE(dsn(DsnFormat::jdbc).starts_with("jdbc:postgresql://[2001:db8::1]:5433,p2:5432,"));
-    EXPECT_TRUE(proxies_have("server p1 [2001:db8::1]:5433 check port 9889"));
+    EXPECT_TRUE(proxies_have("server p1 [2001:db8::1]:5433 check port 9889 tcp-ut 30s"));
     EXPECT_TRUE(proxies({"::", 5000}).starts_with("listen primary\nbind [::]:5000\n"));
 }
 
@@ -146,13 +146,13 @@ TEST_F(Clients, of_haproxy_never_write_to_a_copy) {
     config.nodes[2].votes = false;
     EXPECT_EQ(proxies(), R"(listen primary
 bind *:5000
-server p1 p1:5432 check port 9889
-server p2 p2:5432 check port 9889
+server p1 p1:5432 check port 9889 tcp-ut 30s
+server p2 p2:5432 check port 9889 tcp-ut 30s
 listen standbys
 bind *:5001
-server p1 p1:5432 check port 9889
-server p2 p2:5432 check port 9889
-server p3 p3:5432 check port 9889
+server p1 p1:5432 check port 9889 tcp-ut 5s
+server p2 p2:5432 check port 9889 tcp-ut 5s
+server p3 p3:5432 check port 9889 tcp-ut 5s
 )");
 }
 
@@ -161,29 +161,29 @@ TEST_F(Clients, of_haproxy_need_health_checks_that_it_can_reach) {
     EXPECT_EQ(proxies(), "refused");
 
     config.serve.listen.emplace_back("[::]:4");
-    EXPECT_TRUE(proxies_have("server p1 p1:5432 check port 4"));
+    EXPECT_TRUE(proxies_have("server p1 p1:5432 check port 4 tcp-ut 30s"));
 
     config.serve.cert = "/etc/pgcm/cert.pem";
-    EXPECT_TRUE(proxies_have("server p1 p1:5432 check port 4 check-ssl verify none"));
+    EXPECT_TRUE(proxies_have("server p1 p1:5432 check port 4 check-ssl verify none tcp-ut 30s"));
 }
 
 TEST_F(Clients, of_haproxy_may_share_the_loopback_with_the_cluster) {
     config.serve.listen = {"127.0.0.1:9889"};
     config.nodes[0].conninfo.set("host", "127.0.0.1");
-    EXPECT_TRUE(proxies_have("server p1 127.0.0.1:5432 check port 9889"));
+    EXPECT_TRUE(proxies_have("server p1 127.0.0.1:5432 check port 9889 tcp-ut 30s"));
 
     config.serve.listen = {"[::1]:9889"};
     config.nodes[0].conninfo.set("host", "::1");
-    EXPECT_TRUE(proxies_have("server p1 [::1]:5432 check port 9889"));
+    EXPECT_TRUE(proxies_have("server p1 [::1]:5432 check port 9889 tcp-ut 30s"));
 }
 
 TEST_F(Clients, of_haproxy_get_plain_and_distinct_server_names) {
     config.nodes[0].name = NodeName::make("a b").value();
     config.nodes[1].name = NodeName::make("a#b").value();
     config.nodes[2].name = NodeName::make("\"$x\"-1.\xC3\xB6").value();
-    EXPECT_TRUE(proxies_have("server a_b p1:5432 check port 9889"));
-    EXPECT_TRUE(proxies_have("server a_b_2 p2:5432 check port 9889"));
-    EXPECT_TRUE(proxies_have("server __x_-1.__ p3:5432 check port 9889"));
+    EXPECT_TRUE(proxies_have("server a_b p1:5432 check port 9889 tcp-ut 30s"));
+    EXPECT_TRUE(proxies_have("server a_b_2 p2:5432 check port 9889 tcp-ut 30s"));
+    EXPECT_TRUE(proxies_have("server __x_-1.__ p3:5432 check port 9889 tcp-ut 30s"));
 }
 
 // pgcm's database role writes the membership, and must not be able to put a line into a file of root.

@@ -90,6 +90,7 @@ stop = ["a", "b"]
                                           {"local_conninfo", nullptr},
                                           {"priority", 100},
                                           {"nofailover", false},
+                                          {"passive", false},
                                           {"synchronous", true},
                                           {"site", nullptr},
                                           {"votes", true},

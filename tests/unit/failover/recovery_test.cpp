@@ -149,7 +149,8 @@ TEST_F(Recovery, StateForgetsTheLostPrimary) {
     state.promise_is_final = true;
     state.asked = 3;
     state.follows = PromotionMark{"id", Timeline{2}, 2};
-    const auto kept = state;
+    auto kept = state;
+    kept.predates_recovery = true;
     state.last_timeline = Timeline{9};
     state.last_mark = state.follows;
     state.no_primary_since = start;

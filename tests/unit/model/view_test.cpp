@@ -1,4 +1,5 @@
 #include "model/view.hpp"
+#include "model/relay.hpp"
 
 #include <gtest/gtest.h>
 
@@ -383,7 +384,7 @@ TEST(Copy, streams_from_its_relay_while_that_is_a_standby_of_the_cluster) {
     view.nodes = {node("a", Role::primary, 1, 1), node("b", Role::standby, 1, 1)};
     view.nodes[0].system_identifier = view.nodes[1].system_identifier = 5;
     const NodePolicy copy{named("c"), 100, true, {}, false, {}, true, named("b")};
-    const auto source = [&] { return source_of(copy, view, view.nodes[0]).node.str(); };
+    const auto source = [&] { return source_of(copy, view, view.nodes[0], Policy{}).node.str(); };
     EXPECT_EQ(source(), "b");
     view.nodes[1].system_identifier = 6;
     EXPECT_EQ(source(), "a");

@@ -23,5 +23,12 @@ TEST(TimelineHistory, ARecoveryThatEndedBeforeItsTargetTimelineBegan) {
               "1\t0/50698B8\tfirst\n2\t0/A000210\tbefore 2026\n5\t0/A000210\tat once\n");
 }
 
+TEST(TimelineHistory, OnlyTheMarkedForkIsARestore) {
+    const auto file = "1\t0/30\ttakeover\n2\t0/50\tbefore 2026" + std::string{departure_prefix} + "noon\n";
+    EXPECT_TRUE(was_ended_by_restore(file, {Timeline{2}, Lsn{0x50}}));
+    EXPECT_FALSE(was_ended_by_restore(file, {Timeline{1}, Lsn{0x30}}));
+    EXPECT_FALSE(was_ended_by_restore(file, {Timeline{2}, Lsn{0x40}}));
+}
+
 }  // namespace
 }  // namespace pgcm::postgres
