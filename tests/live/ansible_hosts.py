@@ -100,7 +100,8 @@ class AnsibleHosts(DebianCluster):
 
     def remove_from_inventory(self, node):
         inventory = self.control / "inventory.yml"
-        inventory.write_text(inventory.read_text().replace(f"    {node.name}:\n      ansible_host: {node.address}\n", ""))
+        entry = f"    {node.name}:\n      ansible_host: {node.address}\n"
+        inventory.write_text(inventory.read_text().replace(entry, ""))
 
     def add_to_groups(self, node, *groups):
         """They must be empty."""

@@ -7,7 +7,7 @@ import runpy
 import unittest
 
 from ansible_hosts import AnsibleHosts
-from debian import MAIN
+from debian import MAIN, NETWORK
 from host_image import SOURCE, package
 from manual import blocks
 from newcomer_test import Hosts
@@ -67,6 +67,29 @@ class Filters(unittest.TestCase):
                 if verb == "add":
                     entries.insert(int(options[-1].removeprefix("--position=")) - 1, entry)
             self.assertEqual((entries, edits == []), (wanted, before == wanted))
+
+
+class Sites(Hosts):
+    def make_cluster(self):
+        return AnsibleHosts()
+
+    def test_a_host_of_another_site_joins_as_passive(self):
+        first, *_, remote = self.cluster
+        self.cluster.add_to_inventory(remote)
+        self.cluster.set_variables(f"pgcm_site: a\npgcm_virtual_ip: {{b: {NETWORK}.91, a: {NETWORK}.90}}\n")
+        self.cluster.set_variables("pgcm_site: b\n", f"host_vars/{remote.name}.yml")
+        self.cluster.play(APPLY).expect(0)
+
+        status = self.sh(first, "sudo pgcm status --wait --json").json
+        self.assertEqual([(node["site"], node["passive"]) for node in status["nodes"] + status["copies"]],
+                         3 * [("a", False)] + [("b", True)])
+        self.assertEqual(self.cluster.play(APPLY).expect(0).changed(), [])
+        self.assertIn(f"{NETWORK}.90/32", self.cluster[status["primary"]].shell("ip -4 address").out)
+
+        for node in list(self.cluster)[:3]:
+            node.machine.power_off()
+        self.sh(remote, "sudo pgcm recover --yes", seconds=180)
+        until("the address of site b", lambda: f"{NETWORK}.91/32" in remote.shell("ip -4 address").out)
 
 
 class Role(Hosts):

@@ -18,6 +18,9 @@ pgcm_node_name: ""
 pgcm_address: ""
 pgcm_data_dir: ""
 
+# Of a node, witness or pooler. A new node outside the primary's site joins as passive.
+pgcm_site: ""
+
 # PostgreSQL's settings for all nodes. The value null resets one.
 pgcm_settings: {}
 # Allows a rolling restart, which ends with a switchover.
@@ -29,7 +32,7 @@ pgcm_hba: null
 # The names of the nodes that must not be members.
 pgcm_removed_nodes: []
 
-# An unused address of the nodes' subnet; "" removes it. With null the role leaves it alone.
+# An unused address of the nodes' subnet, or one for each site; "" removes it. With null the role leaves it alone.
 pgcm_virtual_ip: null
 
 # The options of `pgcm backup setup`: repository, stanza, every, full_every, and as options the text of a pgbackrest.conf.

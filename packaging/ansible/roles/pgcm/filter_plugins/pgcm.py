@@ -35,10 +35,17 @@ def is_list_of(pattern: str) -> Callable[[Any], bool]:
     return lambda value: isinstance(value, list) and all(map(matches(pattern), value))
 
 
-def canonical_address(text: str) -> str:
-    """As pgcm shows it; empty for any other text."""
+SITE = r"[\w.-]+"
+
+
+def canonical_address(value: Any) -> str:
+    """An address, or a mapping of sites to addresses, as pgcm shows it; empty for any other value."""
+    if isinstance(value, Mapping):
+        addresses = {site: is_line(address) and canonical_address(address) for site, address in value.items()}
+        is_valid = all(matches(SITE)(site) and address for site, address in addresses.items())
+        return ",".join(f"{site}={addresses[site]}" for site in sorted(addresses)) if is_valid else ""
     try:
-        return str(ipaddress.ip_address(text))
+        return str(ipaddress.ip_address(value)) if is_line(value) else ""
     except ValueError:
         return ""
 
@@ -65,15 +72,17 @@ VARIABLES: dict[str, tuple[Callable[[Any], bool], str]] = {
     "pgcm_node_name": (matches(r"[^$]*"), "empty, or a name without $"),
     "pgcm_address": (matches(r"[\w.:-]*"), "empty, an IP address or a host name"),
     "pgcm_data_dir": (matches(r"|/[^$]*"), "empty, or an absolute path without $"),
+    "pgcm_site": (matches(f"|{SITE}"), "empty, or a name of letters, digits and _.-"),
     "pgcm_settings": (lambda value: isinstance(value, Mapping), "a mapping of names to values"),
     "pgcm_allow_restart": (lambda value: str(value).lower() in ("true", "false", "yes", "no"), "true or false"),
     "pgcm_hba": (lambda value: value is None or isinstance(value, list), "a list of entries, or null"),
     "pgcm_removed_nodes": (is_list_of(".+"), "a list of node names"),
-    "pgcm_virtual_ip": (lambda value: value in (None, "") or is_line(value) and canonical_address(value) != "",
-                        "null, empty, or an IP address without a prefix length"),
+    "pgcm_virtual_ip": (lambda value: value in (None, "") or canonical_address(value) != "",
+                        "null, empty, an IP address without a prefix length, or a mapping of sites to addresses"),
     "pgcm_backup": (is_backup, "a mapping of texts: repository or options, and optionally stanza, every, full_every"),
     "pgcm_pooler_roles": (is_list_of('[^"]+'), "a list of role names"),
-    "pgcm_witness_network": (matches(r"samenet|all|[\da-fA-F.:]+/\d+"), "samenet, all, or a network such as 10.0.0.0/24"),
+    "pgcm_witness_network": (matches(r"samenet|all|[\da-fA-F.:]+/\d+"),
+                             "samenet, all, or a network such as 10.0.0.0/24"),
     "pgcm_health_timeout": (lambda value: matches(r"[1-9]\d*")(str(value)), "a positive number of seconds"),
 }
 CLUSTER_WIDE = ("pgcm_group", "pgcm_cluster_name", "pgcm_durability", "pgcm_settings", "pgcm_allow_restart", "pgcm_hba",
@@ -140,7 +149,7 @@ class Refusal(Exception):
 
 
 def members_seen_by(host: Document) -> list[str]:
-    return [node["node"] for node in host["status"].get("nodes", [])]
+    return [node["node"] for node in host["status"].get("nodes", []) + host["status"].get("copies", [])]
 
 
 def plan_new_cluster(hosts: Mapping[str, Document], group: list[str]) -> dict[str, Any]:
@@ -185,9 +194,8 @@ def plan_existing_cluster(hosts: Mapping[str, Document], enabled: list[str], rem
         if node_of[name] in removed or (name in joining and name in removed):
             raise Refusal(f"{name} is in pgcm_removed_nodes, and would join again; take it out of the group")
 
-    copies = [node["node"] for node in hosts[operator]["status"].get("copies", [])]
     return {"founder": "", "primary": primary, "operator": operator, "members": members, "joining": joining,
-            "removing": [node for node in nodes + copies if node in removed],
+            "removing": [node for node in nodes if node in removed],
             "has_all_members": set(nodes) <= {*node_of.values(), *removed}}
 
 
@@ -232,8 +240,12 @@ def host_of(member: Document) -> str:
     return found.group(1) if found else ""
 
 
+def local_node(configuration: Document) -> Document:
+    return next(node for node in configuration["nodes"] if node["name"] == configuration["cluster"]["local"])
+
+
 def local_host(configuration: Document) -> str:
-    return next(host_of(node) for node in configuration["nodes"] if node["name"] == configuration["cluster"]["local"])
+    return host_of(local_node(configuration))
 
 
 def on_host(members: Iterable[Document], name: str, address: str) -> list[Document]:
@@ -252,7 +264,7 @@ def backup_command(backup: Document, options_file: str) -> list[str]:
 
 
 def backups_need_restart(status: Document) -> bool:
-    running = [node for node in status["nodes"] if node["reach"] == "accepting"]
+    running = [node for node in status["nodes"] + status.get("copies", []) if node["reach"] == "accepting"]
     return any(node.get("restart_pending") or not node.get("archives") for node in running)
 
 
@@ -352,4 +364,4 @@ class FilterModule:
                 "pgcm_canonical_address": canonical_address, "pgcm_route_alerts": route_alerts,
                 "pgcm_local_host": local_host, "pgcm_on_host": on_host, "pgcm_sql_literal": sql_literal,
                 "pgcm_backup_command": backup_command, "pgcm_last_backup_command": last_backup_command,
-                "pgcm_backups_need_restart": backups_need_restart}
+                "pgcm_backups_need_restart": backups_need_restart, "pgcm_local_node": local_node}

@@ -40,11 +40,13 @@
   block:
     - name: Run pgcm join
       ansible.builtin.command:
-        argv: "{{ ['pgcm', 'join', '--quiet', '--table', _pgcm_words[-1]] + _pgcm_node_options }}"
+        argv: "{{ ['pgcm', 'join', '--quiet', '--table', _pgcm_words[-1]] + _pgcm_node_options + _pgcm_place }}"
         stdin: "{{ _pgcm_words[1] }}"
       vars:
         # echo CODE | sudo pgcm join ADDRESS:PORT
         _pgcm_words: "{{ hostvars[_pgcm_plan.primary]._pgcm_invitation.stdout.split() }}"
+        _pgcm_active_site: "{{ hostvars[_pgcm_plan.primary]._pgcm_variables.pgcm_site }}"
+        _pgcm_place: "{{ _pgcm_site_option + ([] if pgcm_site in ['', _pgcm_active_site] else ['--passive']) }}"
       register: _pgcm_join
       no_log: true
       changed_when: true

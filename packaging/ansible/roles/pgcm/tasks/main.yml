@@ -43,6 +43,10 @@
     - name: Configure the servers
       when: not (ansible_check_mode and _pgcm_plan.founder)
       block:
+        - name: Apply the sites
+          ansible.builtin.include_tasks: site.yml
+          when: pgcm_site != '' and inventory_hostname in _pgcm_plan.members
+
         - name: Apply the settings
           ansible.builtin.import_tasks: settings.yml
 

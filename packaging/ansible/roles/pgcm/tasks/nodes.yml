@@ -42,6 +42,11 @@
             msg: "{{ _pgcm_init.stderr | default('pgcm init did not run', true) }}"
           when: _pgcm_init.rc | default(1) != 0
 
+    # Before a passive node joins, each member needs one.
+    - name: Apply the sites
+      ansible.builtin.include_tasks: site.yml
+      when: pgcm_site != '' and inventory_hostname in _pgcm_plan.members + [_pgcm_plan.founder]
+
     - name: Add one host at a time
       ansible.builtin.include_tasks: join.yml
       loop: "{{ _pgcm_plan.joining }}"

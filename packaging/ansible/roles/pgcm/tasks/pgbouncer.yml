@@ -52,7 +52,9 @@
 
     - name: Run pgcm pooler add
       ansible.builtin.command:
-        argv: [pgcm, pooler, add, --table, "{{ inventory_hostname }}", "host={{ _pgcm_own_address }} port=6432"]
+        argv: "{{ ['pgcm', 'pooler', 'add', '--table', inventory_hostname, _pgcm_console] + _pgcm_site_option }}"
+      vars:
+        _pgcm_console: host={{ _pgcm_own_address }} port=6432
       delegate_to: "{{ _pgcm_operator }}"
       throttle: 1
       when: _pgcm_known | length == 0

@@ -76,7 +76,7 @@
 
     - name: Run pgcm witness add
       ansible.builtin.command:
-        argv: [pgcm, witness, add, --table, "{{ inventory_hostname }}", "{{ _pgcm_conninfo }}"]
+        argv: "{{ ['pgcm', 'witness', 'add', '--table', inventory_hostname, _pgcm_conninfo] + _pgcm_site_option }}"
       vars:
         _pgcm_conninfo: host={{ _pgcm_own_address }} port={{ _pgcm_server.port }} dbname=pgcm
       delegate_to: "{{ _pgcm_operator }}"

@@ -24,3 +24,5 @@ _pgcm_dry_run: "{{ ['--dry-run'] if ansible_check_mode else [] }}"
 
 _pgcm_as_postgres: [runuser, --user=postgres, --]
 _pgcm_psql_options: [--no-psqlrc, --no-align, --tuples-only, --quiet, --set=ON_ERROR_STOP=1]
+
+_pgcm_site_option: "{{ {'--site': pgcm_site} | pgcm_options }}"
