@@ -13,6 +13,7 @@ from waiting import until
 SUBNET = "10.77.0"
 CLIENT = 254  # the last byte of the clients' address
 MOST_HOSTS = 9
+SITE = 100  # stands for the link to the second site where a host's number is expected
 
 
 def _mac(number):
@@ -32,6 +33,8 @@ class Network:
         self.cut_off = set()
         self.dropped_ports = set()  # (host, its TCP port)
         self.mtu = 1500             # of the hosts that are added from now on
+        self.remote = set()         # the hosts of a second site
+        self.is_link_cut = False    # between the sites
         self.black_holes = {}       # host: the size of the largest packet that it can send
 
     def create(self):
@@ -63,6 +66,20 @@ class Network:
             if milliseconds:
                 self._begin_delay(host, milliseconds / 4)  # a round trip crosses two links twice
             self._ip(self.hub, f"link set link{host} master {self._bridge_of(host)}")
+
+    def add_site(self, round_trip):
+        """A second bridge for the hosts in `remote`, so many milliseconds away. The clients stay in the first site."""
+        self._begin_delay(SITE, round_trip / 2)
+
+    def cut_link(self, is_cut=True):
+        """Between the hosts of the two sites. The clients reach both."""
+        self.is_link_cut = is_cut
+        self._load_rules()
+
+    def bytes_to_site(self):
+        """All that has crossed the link from the first site, with headers."""
+        shown = run(*self._enter(self.hub), "ip", "-json", "-statistics", "link", "show", f"far{SITE}").expect(0)
+        return shown.json[0]["stats64"]["tx"]["bytes"]
 
     def set_loss(self, percent, *hosts):
         """Of the packets in each direction, on the links of these hosts or of all."""
@@ -117,9 +134,14 @@ class Network:
                       f"add rule bridge faults links oifname link{host} tcp dport {port} drop"]
         rules += [f"add rule bridge faults links iifname link{host} ip length > {largest} drop"
                   for host, largest in self.black_holes.items() if largest]
+        if self.is_link_cut:
+            rules += [f"add rule bridge faults links iifname link{one} ip daddr {SUBNET}.{other} drop"
+                      for one in self.hosts for other in self.hosts if (one in self.remote) != (other in self.remote)]
         run(*self._enter(self.hub), "nft", "-f", "-", stdin="\n".join(rules) + "\n").expect(0)
 
     def _bridge_of(self, host):
+        if host in self.remote:
+            return f"access{SITE}"
         return f"access{host}" if host in self.delayers else "lan"
 
     def _plug_in(self, host):

@@ -4,10 +4,11 @@ from collections import namedtuple
 
 from faults import BY_NAME, KINDS
 
-LAYOUTS = {"three": 8, "witness": 1.3, "etcd": 0.7}
+LAYOUTS = {"three": 8, "witness": 1.3, "etcd": 0.7, "sites": 0}  # two sites have seeds of their own
 MOMENTS = {"rest": 28, "switchover": 3, "restart": 2, "rebuild": 2, "settings": 1, "rotate": 1, "backup": 1,
            "upgrade": 1, "restore": 1,
            "config": 0, "maintenance": 0, "join": 0, "remove": 0}  # without a weight: only with two nodes
+SITE_SWITCH = "site"  # a moment of that layout
 PLACES = {"primary": 5, "standby": 4}
 
 
@@ -17,14 +18,14 @@ class Case(namedtuple("Case", "fault place layout moment")):
 
     @property
     def size(self):
-        return 3 if self.layout == "three" else 2
+        return {"three": 3, "sites": 6}.get(self.layout, 2)
 
     @classmethod
     def named(cls, name):
         """The layout and the moment may be left out."""
         target, damage, place, *more = name.split(":")
         case = cls(BY_NAME[f"{target}:{damage}"], place, *more, *("three", "rest")[len(more):])
-        if place not in case.fault.places or case.layout not in LAYOUTS or case.moment not in MOMENTS:
+        if place not in case.fault.places or case.layout not in LAYOUTS or case.moment not in (*MOMENTS, SITE_SWITCH):
             raise ValueError(name)
         return case
 
@@ -46,3 +47,11 @@ class Case(namedtuple("Case", "fault place layout moment")):
         operations = [moment for moment in MOMENTS if moment != "rest"]
         layout = place if place in LAYOUTS else ("witness", "etcd")[seed % 2]
         return cls(fault, place, layout, operations[seed // 2 % len(operations)])
+
+    @classmethod
+    def of_two_sites(cls, seed):
+        """Three and three nodes; one case in six strikes during a switch."""
+        fault, place, _, moment = cls.of_seed(seed)
+        if place in LAYOUTS:
+            return cls.of_two_sites(seed + 1_000_000)
+        return cls(fault, place, "sites", SITE_SWITCH if seed % 6 == 0 else moment)

@@ -36,7 +36,7 @@ class Site:
         self.dice, self.off, self.ending = random.Random(str(case)), set(), threading.Event()
         self.power, self.command, self.restored_to = threading.RLock(), None, None
         self.third = Etcd.on_loopback("127.251.0", size=1) if case.layout == "etcd" else None
-        parts = {"three": [], "witness": [WitnessVote()], "etcd": [EtcdLease(etcd=self.third)]}[case.layout]
+        parts = {"witness": [WitnessVote()], "etcd": [EtcdLease(etcd=self.third)]}.get(case.layout, [])
         cluster = self.cluster = CopiedCluster(*parts, *[Poolers(1)] * (case.place == "pooler"))
         if case.layout == "etcd":
             cluster.set_up(2)
@@ -179,6 +179,7 @@ class Site:
         """Returns the seconds that it usually takes."""
         words, seconds = {
             "switchover": (["switchover", "--yes"], 1),
+            "site": (["switchover", "--site", "b", "--yes"], 60),
             "restart": (["restart", "--rolling", "--yes"], 10),
             "rebuild": (["rebuild", standby.name, "--yes"], 4),
             "settings": (["settings", "max_files_per_process=900", "--restart", "--yes"], 10),

@@ -3,13 +3,15 @@ import json
 import sys
 from pathlib import Path
 
-from cases import Case
+from cases import SITE_SWITCH, Case
 from cluster import guard
 from faults import NoEffect
 from hosts import SQL_ERRORS, Site, say
 from kept_logs import keep_logs
-from oracle import HEALING, Oracle, wait
+from oracle import HEALING, Oracle, summary, wait
 from waiting import until
+
+LONGEST_SWITCH = 200  # seconds
 
 
 def try_case(case, site):
@@ -42,6 +44,8 @@ def try_case(case, site):
         advance()
         site.power_on_all()
         is_complete = not site.change or wait(site.change.repeat, HEALING, pause=10)
+        if case.moment == SITE_SWITCH:
+            wait(lambda: "operation_planned" not in summary(site.status()), LONGEST_SWITCH, pause=5)
         oracle.after_repair()
         if not is_complete and oracle.require(5, site.change.repeat(), f"the {case.moment} cannot be continued"):
             oracle.after_repair()

@@ -1,6 +1,6 @@
 """Creating a cluster would be half of a case's load, so a run does it once, and each case starts a copy.
 
-    template.py FOLDER SIZE    saves a stopped cluster of that many nodes
+    template.py FOLDER SIZE    saves a stopped cluster of that many nodes; six are two sites
 """
 import json
 import os
@@ -12,6 +12,8 @@ from pathlib import Path
 from processes import run
 from volume_cluster import VolumeCluster
 from waiting import until
+
+SITE_SIZE = 3
 
 
 class CopiedCluster(VolumeCluster):
@@ -26,8 +28,21 @@ class CopiedCluster(VolumeCluster):
         self.subnet = "127.250.0"
 
     def streaming(self, primary):
-        """Without a node that has yet to join."""
-        return [name for name in super().streaming(primary) if name in self.nodes]
+        """Without a node that has yet to join, and with those that stream through a passive one."""
+        direct = [name for name in super().streaming(primary) if name in self.nodes]
+        relays = direct if len(self.nodes) == 2 * SITE_SIZE else []
+        return sorted(direct + [name for relay in relays for name in self.streaming(self[relay])])
+
+    def set_up_sites(self):
+        self.set_up(SITE_SIZE)
+        for node in self:
+            self.pgcm(node, "alter", node.name, "site=a").expect(0)
+        for _ in range(SITE_SIZE):
+            node = self.add_node()
+            node.options += ["--site", "b", "--passive"]
+            self.join(node, self.join_line).expect(0)
+            self.start_agents(node)
+        return self
 
     def save(self, templates):
         primary = self.healthy()
@@ -52,4 +67,5 @@ class CopiedCluster(VolumeCluster):
 
 
 if __name__ == "__main__":
-    CopiedCluster().set_up(int(sys.argv[2])).save(Path(sys.argv[1]))
+    cluster, nodes = CopiedCluster(), int(sys.argv[2])
+    (cluster.set_up_sites() if nodes > SITE_SIZE else cluster.set_up(nodes)).save(Path(sys.argv[1]))
