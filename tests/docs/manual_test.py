@@ -65,7 +65,7 @@ class Manual(unittest.TestCase):
         files = ("manual", "manual_setup_test", "manual_operations_test", "manual_planned_test", "planned_hosts_test",
                  "quickstart_test", "from_patroni_test", "instances_test", "etcd_hosts_test",
                  "manual_monitoring_test", "manual_scripting_test", "manual_backup_test", "ansible_test",
-                 "mixed_releases_test")
+                 "mixed_releases_test", "routes_test")
         tests = "".join(told.read(f"tests/live/{name}.py") for name in files)
         tested = re.findall(r'(?:blocks\([^,]+, |self\.manual\()"([^"]+)"\)', tests)
         for page, text in PAGES.items():
