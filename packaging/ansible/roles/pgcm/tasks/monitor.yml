@@ -83,6 +83,6 @@
 - name: Publish the metrics
   ansible.builtin.systemd:
     name: pgcm-serve
-    state: "{{ 'restarted' if _pgcm_configured is changed else 'started' }}"
+    state: "{{ 'restarted' if _pgcm_configured.changed else 'started' }}"
     enabled: true
   when: "'pgcm_monitor' in group_names and not (ansible_check_mode and _pgcm_needs_package)"
