@@ -137,8 +137,9 @@ Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout, Wa
     const auto& restore_command = settings.at("restore_command");
     auto target = choose_target_timeline(place, restore_command, timeout);
     if (!target && (target.error().code == ErrorCode::timeout || target.error().code == ErrorCode::parted)) {
-        const std::string instead = target.error().code == ErrorCode::timeout ? "latest" : "current";
-        target = start_without_archive(place, restore_command, skip_archive_until).map([&] { return instead; });
+        const auto* instead = target.error().code == ErrorCode::timeout ? "latest" : "current";
+        target =
+            start_without_archive(place, restore_command, skip_archive_until).map([&] { return std::string{instead}; });
     }
     if (!target) return fail(target.error());
     if (*target == settings.at("recovery_target_timeline")) return {};
