@@ -28,7 +28,7 @@ bootstrap:
   dcs:
     ttl: 30
     loop_wait: 10
-    maximum_lag_on_failover: 1048576
+    maximum_lag_on_failover: 2097152
     postgresql:
       use_pg_rewind: true
       parameters:
@@ -114,7 +114,7 @@ TEST(PatroniImport, converts_the_file_of_one_node) {
     EXPECT_EQ(Conninfo::parse(config.server.replication_conninfo)->get("passfile"), "/var/lib/postgresql/.pgpass");
     EXPECT_EQ(config.server.slot, "{node}");
     EXPECT_EQ(config.lease.ttl, Lease{}.ttl);
-    EXPECT_EQ(config.policy.max_lag_bytes, 1048576U);
+    EXPECT_EQ(config.policy.max_lag_bytes, 2097152U);
     EXPECT_EQ(config.policy.sync_mode, SyncMode::off);
     EXPECT_EQ(config.serve.listen, std::vector<std::string>{"10.0.0.1:8008"});
     EXPECT_TRUE(outcome.warns("patronictl show-config"));
