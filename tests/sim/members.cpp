@@ -251,6 +251,8 @@ void World::begin_change(const Changing& change) {
     const bool lacks_standby =
         !failover::against_replication(*view.find(node_name(c.primary)), c.policy(*this), Lsn{}, view).empty();
 
+    // As in commands/members.cpp: a witness that becomes active is no new one.
+    const bool has_no_new_voter = c.etcd_votes || fault.kind == FaultKind::switch_site;
     c.machine.emplace(failover::ChangeRequest{.current = c.policy(*this),
                                               .target = policy_of(setting, node, c.target),
                                               .primary = node_name(c.primary),
@@ -258,7 +260,7 @@ void World::begin_change(const Changing& change) {
                                               .needs_upgraded_agents = !changes_voters || adds_witness,
                                               .drops_slot = changes_voters && !c.of_witness && !c.adds,
                                               .timeout = patience,
-                                              .tests_logins = c.etcd_votes ? std::optional{false} : std::nullopt,
+                                              .tests_logins = has_no_new_voter ? std::optional{false} : std::nullopt,
                                               .lacks_standby = lacks_standby});
     if (fault.kind == FaultKind::switch_site)
         note(name_of_host(node) + " makes passive: " + c.target.passive);

@@ -65,8 +65,17 @@ std::optional<milliseconds> World::commit_wait(int node) const {
     return oldest == waits_.end() ? std::nullopt : std::optional{to_ms(schedule.now() - oldest->since)};
 }
 
+// With sites, that of the active one; empty while it has more or fewer nodes, or no third voter.
+static std::optional<std::pair<int, int>> adaptive_pair(const Setting& setting, const Policy& policy) {
+    if (!setting.has_sites()) return std::pair{0, 1};
+    if (policy.nodes.size() != 2 || policy.witnesses.empty()) return std::nullopt;
+    return std::pair{policy.nodes[0].name.str()[0] - 'a', policy.nodes[1].name.str()[0] - 'a'};
+}
+
 std::optional<SyncRecord> World::sync_record() const {
-    const int node = host(0).lost || host(0).abandoned ? 1 : 0;
+    const auto pair = adaptive_pair(setting, policy_of(setting, 0, newest_members()));
+    if (!pair) return std::nullopt;
+    const int node = host(pair->first).lost || host(pair->first).abandoned ? pair->second : pair->first;
     const auto policy = policy_of(setting, node, newest_members());
     const auto& keeper = failover::keeper_of(agents[static_cast<std::size_t>(node)]->disk.state, policy);
     return parse_sync_record(server(keeper.str()[0] - 'a').sync_record, all_nodes(setting));
@@ -75,9 +84,11 @@ std::optional<SyncRecord> World::sync_record() const {
 // One node is gone for good, and the other one is recorded as out of sync or cannot trust the record.
 bool World::waits_for_lost_node() const {
     const auto is_gone = [&](int node) { return host(node).lost || host(node).abandoned; };
-    if (!setting.adaptive || is_gone(0) == is_gone(1)) return false;
+    if (!setting.adaptive) return false;
+    const auto pair = adaptive_pair(setting, policy_of(setting, 0, newest_members()));
+    if (!pair || is_gone(pair->first) == is_gone(pair->second)) return false;
 
-    const int left = is_gone(0) ? 1 : 0;
+    const int left = is_gone(pair->first) ? pair->second : pair->first;
     if (sync_record().value_or(SyncRecord{}).excludes(node_name(left))) return true;
 
     const auto& trusted = agents[static_cast<std::size_t>(left)]->disk.state.sync_record;
