@@ -97,8 +97,10 @@ class LoadBalancer(Routes):
         self.follow_rotations()
         refusal = self.refusal("hand-back --yes", node=self.p3)
         self.assertRegex(refusal, f"load balancer at {POOLER_ADDRESS}.*PgBouncer b1")
-        locked_out = self.p3.shell("sudo PGPASSWORD=wrong pgcm hand-back --dry-run").expect(5)
-        self.assertIn("any load balancer", locked_out.err)
+        self.p3.sql("ALTER ROLE pgcm NOLOGIN")
+        refusal = self.refusal("hand-back --dry-run", node=self.p3)
+        self.p3.sql("ALTER ROLE pgcm LOGIN")
+        self.assertIn("any load balancer", refusal)
         self.wait_writable(POOLER_ADDRESS, 5000)
 
     def follow_rotations(self):
