@@ -10,6 +10,7 @@
 #include "options.hpp"
 #include "os/guard.hpp"
 #include "os/host.hpp"
+#include "os/invocation.hpp"
 #include "os/service.hpp"
 #include "os/service_manager.hpp"
 #include "output/human.hpp"
@@ -34,7 +35,8 @@ void add_global_flags(CLI::App& app, Options& options) {
     app.add_option("--timeout", options.timeout, "Timeout for each node or step, e.g. 30s")->type_name("DURATION");
 }
 
-int report(const Error& error, const Options& options) {
+int report(Error error, const Options& options) {
+    error.what = without_secrets(error.what);  // it may quote an argument, or a server's message
     const bool as_json = options.json && !options.table;
     const auto text = as_json ? output::error_json(error, output::Layout::line) + "\n" : output::error_text(error, {});
     if (!tell_log(Severity::critical, text)) std::fputs(text.c_str(), stderr);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "config/key_hints.hpp"
+#include "os/invocation.hpp"
 #include "postgres/session.hpp"
 
 namespace pgcm::commands {
@@ -110,6 +111,10 @@ bool weakens_durability(const Parameter& parameter) {
     const auto value = boost::to_lower_copy(parameter.value, std::locale::classic());
     return is_among(parameter.name, {"synchronous_commit", "fsync"}) && !parameter.resets &&
            !is_among(value, {"on", "true", "yes", "1", "remote_apply"});
+}
+
+std::string shown_value(const Parameter& parameter) {
+    return names_secret(parameter.name) && !parameter.value.empty() ? "********" : without_secrets(parameter.value);
 }
 
 bool is_node_specific(std::string_view name) {

@@ -17,6 +17,9 @@ struct Parameter {
 Result<Parameter> parse_parameter(const std::string& argument);
 Result<Parameter> parse_reset(const std::string& name);
 
+// For output: masked if it may be or contain a secret.
+std::string shown_value(const Parameter& parameter);
+
 // The parameter belongs to one host or session, or pgcm maintains it.
 bool is_node_specific(std::string_view name);
 // A standby needs at least the value that the primary had when it wrote the WAL.

@@ -17,6 +17,7 @@
 #include "operation/follow.hpp"
 #include "operation/preconditions.hpp"
 #include "os/blocking.hpp"
+#include "os/invocation.hpp"
 
 namespace pgcm::commands {
 namespace {
@@ -64,7 +65,7 @@ class SettingsCommand {
         if (auto possible = choose_restart_method(); !possible) co_return fail(possible.error());
         warn_of_data_loss(*changes);
         if (request_.agree && !request_.dry_run)
-            if (auto agreed = request_.agree(plan()); !agreed) co_return fail(agreed.error());
+            if (auto agreed = request_.agree(plan(*changes)); !agreed) co_return fail(agreed.error());
         note_values(*changes);
         if (auto ready = co_await prepare(*changes); !ready) co_return fail(ready.error());
         if (auto starts = co_await test_starts(*changes); !starts) co_return fail(starts.error());
@@ -241,15 +242,18 @@ class SettingsCommand {
             if (row.values.size() < result_.nodes.size()) continue;  // versions differ, or a role has its own value
             on_primary_[name] = row.values.front();
             const bool same = std::ranges::count(row.values, row.values[0]) == std::ssize(row.values);
-            if (!same || std::ranges::find(row.waits, true) != row.waits.end()) result_.rows.push_back(std::move(row));
+            if (same && std::ranges::find(row.waits, true) == row.waits.end()) continue;
+
+            for (auto& value : row.values) value = without_secrets(value);
+            result_.rows.push_back(std::move(row));
         }
         co_return Result<void>{};
     }
 
-    std::string plan() const {
+    std::string plan(const std::vector<Parameter>& changes) const {
         std::string text = "These settings will be changed on all nodes:";
-        for (const auto& change : request_.changes) text += " " + change;
-        for (const auto& name : request_.resets) text += " " + name + " (reset)";
+        for (const auto& change : changes)
+            text += " " + change.name + (change.resets ? " (reset)" : "=" + shown_value(change));
         text += deferral_text() + ".";
         if (request_.restarts)
             text += rolls_ ? " If needed, a rolling restart follows, which ends with a switchover."
@@ -384,8 +388,9 @@ class SettingsCommand {
 
     asio::awaitable<Result<void>> set_values(const NodeChanges& part) {
         for (const auto& change : part.changes) {
-            auto what = change.resets ? fmt::format("reset {} on {}", change.name, part.node.str())
-                                      : fmt::format("set {} = {} on {}", change.name, change.value, part.node.str());
+            auto what = change.resets
+                            ? fmt::format("reset {} on {}", change.name, part.node.str())
+                            : fmt::format("set {} = {} on {}", change.name, shown_value(change), part.node.str());
             auto done = co_await step("set", std::move(what), [&] { return at(part.node).apply(change); });
             if (!done) co_return done;
         }

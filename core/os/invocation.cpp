@@ -108,9 +108,10 @@ std::size_t value_length(std::string_view text) {
     return at;
 }
 
-// Length of "password = " and its like at the beginning of the text; 0 where there is none.
+// Length of "password = " and its like at the beginning of the text; 0 where there is none. Longer keys, such as
+// sslpassword, ldapbindpasswd and radiussecrets, end in one of them.
 std::size_t secret_keyword(std::string_view text) {
-    for (const std::string_view word : {"sslpassword", "password", "pgpassword"}) {
+    for (const std::string_view word : {"password", "passwd", "secret", "secrets"}) {
         if (!starts_with_no_case(text, word)) continue;
         std::size_t at = word.size();
         while (at < text.size() && text[at] == ' ') ++at;

@@ -21,7 +21,9 @@ class Audit(DefaultCluster):
     def test_changes_outlive_their_host(self):
         successor, other = self.standbys
         self.change("alter", other.name, "nofailover=true", "--quiet")
-        self.change("settings", "--yes", "max_files_per_process=900", "archive_command=upload -k hunter2 %p")
+        told = self.change("settings", "--yes", "max_files_per_process=900", "archive_command=upload -k hunter2 %p")
+        refused = self.change("hba", "remove", "host all all all ldap ldapurl=ldap://a:hunter2@b/c", "--yes", code=2)
+        self.assertNotIn("hunter2", told.out + told.err + refused.out + refused.err)
         self.change("settings", "--yes", "work_mem=it's much", code=1)
         self.change("hba", "add", ENTRY, "--yes")
         self.change("config", "set", "timing.sick_after=50s")

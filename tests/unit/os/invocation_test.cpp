@@ -64,6 +64,9 @@ TEST(Invocation, MasksPasswordsInAnyText) {
     EXPECT_EQ(without_secrets("password=abc host=x"), "password=******** host=x");
     EXPECT_EQ(without_secrets("PASSWORD = 'a b\\'c' host=x"), "PASSWORD = ******** host=x");
     EXPECT_EQ(without_secrets("fails for postgresql://u:p@s@h:1/d"), "fails for postgresql://u:********@h:1/d");
+    EXPECT_EQ(without_secrets("sslpassword=a PGPASSWORD=b"), "sslpassword=******** PGPASSWORD=********");
+    EXPECT_EQ(without_secrets("ldapbindpasswd=a radiussecrets=\"b,c\" --client-secret=d"),
+              "ldapbindpasswd=******** radiussecrets=******** --client-secret=********");
     EXPECT_EQ(without_secrets("http://h:80/x a@b"), "http://h:80/x a@b");
     EXPECT_EQ(without_secrets("password authentication failed"), "password authentication failed");
     EXPECT_EQ(without_secrets("password="), "password=********");
