@@ -92,10 +92,15 @@ std::vector<Command> add_commands(CLI::App& app, Options& options) {
 
 // `pgcm help config set` is `pgcm config set --help`. An unknown command gets its usual error.
 std::vector<std::string> with_help_flag(std::vector<std::string> words, const CLI::App& app) {
-    if (words.empty() || words.front() != "help") return words;
+    auto command = words.begin();
+    for (; command != words.end() && command->starts_with('-'); ++command) {
+        const auto* flag = app.get_option_no_throw(*command);
+        if (flag != nullptr && flag->get_expected_min() > 0 && command + 1 != words.end()) ++command;  // its value
+    }
+    if (command == words.end() || *command != "help") return words;
 
-    words.erase(words.begin());
-    const auto is_named = [&](const CLI::App* command) { return command->get_name() == words.front(); };
+    words.erase(words.begin(), command + 1);
+    const auto is_named = [&](const CLI::App* known) { return known->get_name() == words.front(); };
     if (!words.empty() && !words.front().starts_with('-') && app.get_subcommands(is_named).empty())
         return {words.front()};
     words.insert(std::ranges::find_if(words, [](const auto& word) { return word.starts_with('-'); }), "--help");

@@ -83,6 +83,9 @@ def main():
         done = run(program, [*command.split(), "--help"])
         if done.returncode != 0 or done.stderr:
             problems.append(f"pgcm {command} --help: exit {done.returncode}, said {done.stderr!r}")
+        for flags in ([], ["--table", "-c", "help"]):
+            if run(program, [*flags, "help", *command.split()]).stdout != done.stdout:
+                problems.append(f"pgcm {' '.join(flags)} help {command} differs from --help")
         wanted[(command.replace(" ", "-") or "pgcm") + ".txt"] = done.stdout
     for name, (arguments, status) in ERRORS.items():
         done = run(program, arguments)
