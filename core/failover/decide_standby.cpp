@@ -271,10 +271,18 @@ bool abstains_by_other_rules(const Observation& node, const View& view, const Po
     return status && status->abstains && reports_strict(node.node, view) != counts_nodes(policy);
 }
 
-// The best standby cannot get the lease, or does not seek it. Once this one has all of its WAL, it can be elected.
+// It waits for a promise that this node can give only once it has the marker of its own WAL.
+bool awaits_promise_in_vain(const Observation& node, const DecisionContext& context) {
+    return !progress_of(context.local, context.state) &&
+           word_of(node.node, context.view, context.policy).value_or(Word{}).promises;
+}
+
+// The best standby cannot get the lease, or does not seek it. Once this one has all of its WAL, one of them can be
+// elected.
 void catch_up_if_best_is_blocked(DecisionContext& context, const Observation& best) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    const bool is_blocked = reports_no_majority(best, view, policy) || abstains_by_other_rules(best, view, policy);
+    const bool is_blocked = reports_no_majority(best, view, policy) || abstains_by_other_rules(best, view, policy) ||
+                            awaits_promise_in_vain(best, context);
     // It is also the best while the position of this standby, which may have more, is unknown after a start.
     if (!is_blocked || best.node == local.node || !position(local)) return;
 

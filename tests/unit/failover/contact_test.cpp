@@ -164,6 +164,18 @@ TEST_F(Contact, TheOthersPassItOver) {
     EXPECT_EQ(election().winner, called("b"));
 }
 
+TEST_F(Contact, AStandbyWithoutItsMarkerFollowsTheBestOneIfThatElectsByPromises) {
+    state.by_promises = false;
+    state.follows.reset();
+    b().mark.reset();
+    pass(policy.failover_after);
+    c().received = Lsn{0x6000};
+    says("c", "promises");
+    EXPECT_TRUE(plans(ActionKind::follow));
+    says("c", "can_promise");
+    EXPECT_FALSE(plans(ActionKind::follow));
+}
+
 TEST_F(Contact, WithoutPromisesOnlyAfterCatchingUpWithIt) {
     policy.sync_mode = SyncMode::automatic;
     policy.sync_strict = state.by_promises = false;
