@@ -17,6 +17,11 @@ void World::abandon(int node, Abandoned how) {
     if (there.abandoned == Abandoned::dead) crash_host(node, 0ms);
     if (there.abandoned == Abandoned::frozen) ++there.paused;
     note(name_of_host(node) + " stays " + std::string(name_of(*there.abandoned)));
+
+    // One of a site's two nodes may have taken over alone, which only the operator can rule out.
+    const auto is_node = [this](int member) { return member < nodes(); };
+    if (setting.has_sites() && is_node(node) && std::ranges::count_if(hosts_in(setting.site_of(node)), is_node) == 2)
+        confirm_site();
 }
 
 // These faults do not end by themselves.

@@ -57,6 +57,7 @@ bool World::strike_site(const Fault& fault, int node) {
                 if (!failover::against_site_switch(other, view, policy_of(setting, node, members), false).empty())
                     break;
                 switch_ = {other};
+                has_begun_switch_ = true;
                 continue_switch();
             }
             break;
@@ -79,7 +80,7 @@ void World::continue_switch() {
         const auto& agent = *agents[static_cast<std::size_t>(node)];
         const bool is_free = change == turns_.end() || change->second.expired();
         if (is_free && server(node).writable() && agent.runs() && host(node).paused == 0 &&
-            agent.members().edition == members_at(server(node)).edition)
+            agent.members().edition >= members_at(server(node)).edition)
             take_switch_step(node);
     }
 }
@@ -228,8 +229,8 @@ void World::store_takeover(int node, const failover::RecoveryPlan& plan, const s
 // pgcm resume --force, whenever status asks for it.
 void World::confirm_site() {
     schedule.after(2s, [this] { confirm_site(); });
-    for (const int node : hosts_in("A")) {
-        if (node >= nodes() || !agents[static_cast<std::size_t>(node)]->runs() || host(node).paused > 0) continue;
+    for (int node = 0; node < nodes(); ++node) {
+        if (!agents[static_cast<std::size_t>(node)]->runs() || host(node).paused > 0) continue;
         const auto& members = agents[static_cast<std::size_t>(node)]->members();
         if (!failover::awaited_site_alert(look_around(*this, node, members), policy_of(setting, node, members)))
             continue;
@@ -281,7 +282,7 @@ std::string World::obstacle_to_standbys(int primary, const Members& members) {
         if (!source || server(i).timeline != server(primary).timeline) return "some node does not stream";
         if (Setting::has(setting.cascaded, i) && source == primary)
             return "a cascading standby streams from the primary";
-        on_the_link += setting.site_of(*source) != setting.site_of(i) ? 1 : 0;
+        on_the_link += setting.site_of(*source) != setting.site_of(i) && !is_voter(members, i) ? 1 : 0;
     }
     if (on_the_link > 1) return "WAL crosses the link more than once";
     return kept > 1 ? "several nodes keep the lost commits" : "";
@@ -296,10 +297,11 @@ std::string World::obstacle_to_sites() {
     // One of two nodes is dead, so a node of the other site stays the synchronous standby, and the switch is abandoned.
     const int primary = primary_now();
     const auto is_standby_here = [&](int i) { return i != primary && i < nodes() && !host(i).lost; };
-    if (setting.has_sites() && std::ranges::none_of(hosts_in(setting.site_of(primary)), is_standby_here)) return "";
+    const auto members = members_at(server(primary));
+    if (has_begun_switch_ && std::ranges::none_of(hosts_in(setting.site_of(primary)), is_standby_here))
+        return obstacle_to_standbys(primary, members);
     if (switch_) return "the switch does not end";
 
-    const auto members = members_at(server(primary));
     for (int i = 0; i < count() && setting.has_sites(); ++i)
         if (is_voter(members, i) != (setting.site_of(i) == setting.site_of(primary))) return "both sites have votes";
     return obstacle_to_standbys(primary, members);

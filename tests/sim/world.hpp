@@ -254,6 +254,7 @@ class World {
         std::optional<int> asked_to_lead{};
     };
     std::optional<SiteSwitch> switch_;
+    bool has_begun_switch_ = false;
     struct Takeover {
         Term term = 0;
         bool old_site_was_down = false;
