@@ -132,6 +132,18 @@ class SiteSwitchPlanner {
     std::vector<SiteStep> steps_;
 };
 
+// While an adaptive primary is alone, the first step suspends failover until a standby has caught up.
+std::string returning_standby(const View& view, const Policy& policy) {
+    const auto serving = primaries(view, cluster_system(view));
+    if (!policy.sync_adaptive || serving.size() != 1) return {};
+
+    const auto& primary = *serving.front();
+    for (const auto& node : view.nodes)
+        if (&node != &primary && has_session(primary, agent_session(node.node)) && !streams(node, primary, policy))
+            return node.node.str() + " does not stream yet";
+    return {};
+}
+
 }  // namespace
 
 bool is_shared(const SiteMember& member, const Policy& policy) {
@@ -166,8 +178,8 @@ std::string against_site_switch(const std::string& site, const View& view, const
             return member.name.str() + " does not stream";
     }
     if (voters < fewest_voters) return fmt::format("it has {} voters, and needs three to fail over by itself", voters);
-    if (eligible < 2 && !accepts_losses) return "fewer than two of its nodes may be promoted";
-    return {};
+    if (accepts_losses) return {};
+    return eligible < 2 ? "fewer than two of its nodes may be promoted" : returning_standby(view, policy);
 }
 
 std::string against_active_site(const std::string& site, const View& view, const Policy& policy) {
