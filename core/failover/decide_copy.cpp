@@ -35,6 +35,32 @@ void follow_relay(DecisionContext& context, const Observation& relay, const Obse
     context.act(ActionKind::follow, next.node);
 }
 
+// From the start of its clone until it has had the time to stream. A clone that fails ends this too.
+bool is_being_cloned(const Observation& relay, const DecisionContext& context, const Observation& primary) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (!has_session(primary, agent_session(relay.node))) return false;
+    const auto replicas = primary.replicas.value_or(std::vector<Replica>{});
+    if (std::ranges::count(replicas, clone_session(relay.node), &Replica::application_name) > 0) return true;
+
+    if (relay.reach != Reach::accepting)
+        return relay.last_contact && view.at < *relay.last_contact + policy.follow_check_after;
+    return relay.started_at && relay.server_time < *relay.started_at + policy.follow_check_after;
+}
+
+// After a long outage of the link, each node of a passive site needs a clone. Only the first one crosses the link.
+void await_clone_of_relay(DecisionContext& context, const NodePolicy& copy, const Observation& primary) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    auto& actions = context.decision.actions;
+    const auto clone = std::ranges::find(actions, wal_is_missing, &Action::value);
+    if (clone == actions.end() || copy.follows) return;
+
+    for (const auto* relay : view.servers()) {
+        if (!may_relay_to(relay->node, copy, policy) || !is_being_cloned(*relay, context, primary)) continue;
+        actions.erase(clone);
+        return context.say(Rule::operation_running, relay->node, {{"operation", "rejoin"}});
+    }
+}
+
 // A relay that restarts, or has yet to turn to a new primary, is no reason to stream from elsewhere.
 bool waits_for_relay(DecisionContext& context, const NodePolicy& copy, const Observation& primary) {
     const auto& [view, state, policy, local, serving, decision] = context;
@@ -59,6 +85,10 @@ bool waits_for_relay(DecisionContext& context, const NodePolicy& copy, const Obs
 void decide_copy(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto& copy = *policy.find_copy(local.node);
+    // During a takeover the old primary may come into view again, while the new one is still passive here.
+    if (policy.is_passive(local.node) && has_session(local, std::string{recovery_session}))
+        return context.say(Rule::operation_running, local.node, {{"operation", "recover"}});
+
     keep_delay(context, copy);
     if (serving.empty()) return context.say(Rule::no_primary);
     if (serving.size() > 1) return context.say(Rule::many_primaries, {}, {{"count", std::ssize(serving)}});
@@ -67,7 +97,10 @@ void decide_copy(DecisionContext& context) {
     if (copy.delay > 0ms && local.replays_own_wal) return context.say(Rule::replay_delayed, local.node);
     const auto& source = source_of(copy, view, primary, policy);
     if (&source != &primary) return follow_relay(context, source, primary);
-    if (!waits_for_relay(context, copy, primary)) follow_primary(context, primary);
+    if (waits_for_relay(context, copy, primary)) return;
+
+    follow_primary(context, primary);
+    await_clone_of_relay(context, copy, primary);
 }
 
 void decide_promoted_copy(DecisionContext& context) {

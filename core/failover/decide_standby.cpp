@@ -137,7 +137,7 @@ void follow_primary(DecisionContext& context, const Observation& primary) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const bool streaming = streams(local, primary, policy);
     const auto until = state.not_following_since.value_or(view.at) + policy.follow_check_after;
-    if (!streaming && !may_be_followed(context, primary)) {
+    if (!streaming && !may_be_followed(context, primary) && !leaves_lost_site(context, primary)) {
         if (view.at < until) context.look_again(view.at + soon);  // it was promoted a moment ago
         return context.say(Rule::primary_without_lease, primary.node);
     }

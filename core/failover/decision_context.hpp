@@ -114,6 +114,9 @@ bool continue_repair_from_standby(DecisionContext& context);
 
 // True, and said as a reason, while another site may have taken over.
 bool waits_for_other_site(DecisionContext& context);
+// The local standby has survived a takeover, and still points at the site that was lost. It turns to the primary of
+// that takeover without waiting for its lease, or a link that returns would bring it commits that the new site lacks.
+bool leaves_lost_site(const DecisionContext& context, const Observation& primary);
 // Comes after all other rules, whichever of them wants a rejoin: that must not discard the last copy of a commit.
 void keep_lost_commits(DecisionContext& context);
 

@@ -1,6 +1,7 @@
 #include "failover/sites.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
@@ -8,6 +9,7 @@
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
 #include "failover/rules.hpp"
+#include "failover/sync_names.hpp"
 #include "model/agent_status.hpp"
 #include "model/status_text.hpp"
 
@@ -57,21 +59,41 @@ bool is_left_behind(const Observation& node, const Observation& primary, const P
            predates_takeover(node, primary, policy);
 }
 
-// Only detached standbys compare themselves. Their positions stay, so no two of them give way to each other.
+// `later` has all WAL of `earlier`, and then a timeline whose marker has not reached it.
+bool continues(const Observation& later, const Observation& earlier) {
+    return term_of(earlier) && later.mark == earlier.mark && later.timeline > earlier.timeline &&
+           position(later) >= position(earlier) && diverged(earlier, later) == false;
+}
+
+// Only detached standbys compare themselves. Their positions stay, so no two of them give way to each other. Nobody
+// relies on an active node, which commits may need.
 const Observation* holder_of_same_commits(const DecisionContext& context, const Observation& primary) {
     const auto& [view, state, policy, local, serving, decision] = context;
     if (!accepts_as(Role::standby, local) || !local.detached || !position(local)) return nullptr;
 
     for (const auto* other : view.servers()) {
-        if (other == &local || !position(*other) || !is_left_behind(*other, primary, policy)) continue;
+        if (other == &local || !policy.is_passive(other->node)) continue;
+        if (!position(*other) || !is_left_behind(*other, primary, policy)) continue;
 
         // A strict primary of a later term was elected with all commits that had been acknowledged.
         if (policy.sync_strict && last_term_of(*other) > last_term_of(local) && term_of(local)) return other;
         const bool has_same_history = other->timeline == local.timeline && other->mark == local.mark;
-        const auto rank = [](const Observation& node) { return std::pair{position(node), node.node}; };
+        const auto rank = [&](const Observation& node) {
+            return std::tuple{position(node), context.policy.is_passive(node.node), node.node};
+        };
         if (has_same_history && rank(*other) > rank(local)) return other;
+        if (continues(*other, local)) return other;
     }
     return nullptr;
+}
+
+bool is_needed_for_commits(const DecisionContext& context, const Observation& primary) {
+    const auto can_confirm = [&](const Observation& node) {
+        return may_be_waited_for(node.node, primary.node, context.policy) && streams(node, primary, context.policy);
+    };
+    return context.policy.sync_strict && may_be_waited_for(context.local.node, primary.node, context.policy) &&
+           !context.policy.is_passive(context.local.node) &&
+           std::ranges::count_if(context.view.nodes, can_confirm) < context.policy.synchronous_standbys();
 }
 
 }  // namespace
@@ -154,6 +176,15 @@ bool may_keep_lost_commits(const Observation& node, const View& view, const Poli
            diverged(node, *serving.front()).value_or(true);
 }
 
+bool leaves_lost_site(const DecisionContext& context, const Observation& primary) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const auto* upstream = upstream_of(local, policy);
+    if (!state.predates_recovery || upstream == nullptr || !policy.is_passive(upstream->name)) return false;
+
+    const auto holder = local.vote.value_or(Vote{}).holder;
+    return term_of(primary) == policy.members.term && (!holder || holder == primary.node);
+}
+
 void keep_lost_commits(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     auto& actions = context.decision.actions;
@@ -165,8 +196,10 @@ void keep_lost_commits(DecisionContext& context) {
         rejoin->value = unless_it_has_commits;
         return;
     }
-    if (const auto* holder = holder_of_same_commits(context, *view.find(*rejoin->node))) {
-        context.say(Rule::commits_kept, holder->node);
+    const auto& primary = *view.find(*rejoin->node);
+    const auto* holder = holder_of_same_commits(context, primary);
+    if (holder != nullptr || is_needed_for_commits(context, primary)) {
+        if (holder != nullptr) context.say(Rule::commits_kept, holder->node);
         rejoin->value = lost_conflict;
         return;
     }

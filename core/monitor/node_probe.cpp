@@ -345,7 +345,11 @@ asio::awaitable<void> NodeProbe::observe(bool with_inventory) {
     }
     if (seen.reach == Reach::accepting && !target_.witness) {
         if (seen.role == Role::standby) co_await find_timeline(seen, give_up_at);
-        if (seen.role == Role::primary) co_await find_history(seen, give_up_at);
+        const bool may_keep_commits = target_.is_passive && seen.detached;
+        if (seen.role == Role::primary || may_keep_commits)
+            co_await find_history(seen, give_up_at);
+        else
+            known_history_.reset();  // after a rewind, the same number may be that of another timeline
         co_await find_hba_rules(seen, give_up_at);
         co_await check_archiver(seen, give_up_at);
         co_await find_timer_run(seen, give_up_at);

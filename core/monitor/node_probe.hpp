@@ -21,6 +21,7 @@ struct Target {
     milliseconds agent_expiry = shortest_agent_expiry;
     milliseconds min_interval{0};  // between two probes of a server that is not the primary
     bool may_use_timer = false;    // its agent may be run by `watch --once`
+    bool is_passive = false;       // without an upstream it may keep the commits that a takeover has lost
 };
 
 // How closely a primary on another host is watched between the looks.

@@ -47,7 +47,7 @@ std::vector<Target> targets(const config::Config& config, const std::vector<Node
         if (wanted(node.name))
             all.push_back({node.name, reach(config, node, as), false, node.is_voter() ? lock : std::nullopt, remark,
                            node.name == config.local, expiry,
-                           min_probe_interval(config) / (node.name == config.local ? 8 : 1), !lock});
+                           min_probe_interval(config) / (node.name == config.local ? 8 : 1), !lock, node.passive});
     for (const auto& witness : config.witnesses)
         if (wanted(witness.name))
             all.push_back({witness.name, config.reach(witness), true, witness.passive ? std::nullopt : lock});

@@ -72,6 +72,7 @@ class SiteWasDown(Takeover):
         self.cluster.power_on(kept)
         self.assertIs(self.cluster.wait_for_kept_node(primary), kept)
         self.assertLessEqual({row.number for row in of_a}, clients.kept(kept))
+        self.assertEqual([node.get("/replica")[0] for node in self.a], [503 if node is kept else 200 for node in self.a])
         self.cluster.release(kept)
         self.cluster.wait_active(self.b)
         with self.application() as clients:
@@ -118,12 +119,18 @@ class WithRepository(Takeover):
 
 class SharedRepository(WithRepository):
     def test_old_site_harms_no_backup_and_keeps_its_commits(self):
+        self.cluster.run(self.primary, "backup", "now")
+        before = self.cluster.run(self.primary, "backup", "list", "--json").json["backups"][-1]["timeline"]
         self.replicate_all()
         self.link.cut_link()
         self.primary.sql("INSERT INTO notes VALUES ('left behind')")
         self.power_off(self.a)
         primary, _ = self.recover()
-        self.cluster.run(primary, "backup", "now")
+
+        def backups():
+            return self.cluster.run(primary, "backup", "list", "--json").json["backups"]
+        until(lambda: f"a backup of the new site: {backups()}", lambda: backups()[-1]["timeline"] > before, 180)
+        self.assertEqual(backups()[-1]["type"], "full")
 
         # Each site finds its timeline's number taken, as after promotions in both.
         of_a, history = sorted(self.repository.glob("archive/**/*.history"))[-2:]

@@ -98,6 +98,7 @@ Observation observe(World& world, Server& server, int number) {
         }
         return seen;
     }
+    if (seen.detached && world.setting.has_sites()) seen.history = server.history;
     seen.waits_for_wal = server.waits_for_wal() || server.garbled == server.replayed;
     if (server.upstream) {
         seen.upstream = Address{node_name(*server.upstream).str(), 5432};

@@ -105,6 +105,18 @@ TEST_F(LostCommits, MayBeOnANodeThatShowsNoPosition) {
     EXPECT_FALSE(may_keep_lost_commits(d(), view, policy));
 }
 
+using Survivor = TwoSites;
+
+TEST_F(Survivor, OfATakeoverDoesNotTurnToTheOldPrimary) {
+    be("d");
+    d().timeline = Timeline{a().timeline->value + 1};
+    const auto acts = [this] { return !decide(view, state, policy).actions.empty(); };
+    EXPECT_TRUE(acts());
+
+    d().sessions->emplace_back(recovery_session);
+    EXPECT_FALSE(acts());
+}
+
 struct SwitchOrder : TwoSites {
     std::string steps(const char* site, std::optional<NodeName> preferred = {}) {
         const auto plan = plan_site_switch(site, called("a"), view, policy, preferred);
@@ -130,6 +142,19 @@ TEST_F(SwitchOrder, DropsADeadNodeFirstAndAddsOneLast) {
     EXPECT_EQ(against_site_switch("B", view, policy, false), "d is down, or has no agent");
     stop(e());
     EXPECT_EQ(steps("B"), "none");
+}
+
+TEST_F(SwitchOrder, BeginsOnlyWhenAReturningAdaptiveStandbyStreams) {
+    for (auto* node : {&d(), &e(), &f()}) receive(*node, a());
+    policy.sync_adaptive = true;
+    EXPECT_EQ(against_site_switch("B", view, policy, false), "");
+
+    stop(c(), Reach::refused);
+    a().sessions = std::vector{agent_session(called("c"))};
+    EXPECT_EQ(against_site_switch("B", view, policy, false), "c does not stream yet");
+    EXPECT_EQ(against_site_switch("B", view, policy, true), "");
+    a().sessions->clear();
+    EXPECT_EQ(against_site_switch("B", view, policy, false), "");
 }
 
 TEST_F(SwitchOrder, UndoesWhatWasDone) {
