@@ -148,7 +148,8 @@ class TwoNodes(FromPatroni):
         primary, standby = self.primary_first()
         with self.unnoticed("abandoned takeover"):
             self.assertIn("from-patroni.md", primary.shell("sudo pgcm init --adopt --yes").expect(5).err)
-            self.assertIn("loop_wait", self.convert())
+            self.assertIn("listed at the end of the file", self.convert())
+            self.assertIn("loop_wait", primary.machine.read("/tmp/pgcm.toml"))
             self.assertIn("is not paused", primary.shell("sudo pgcm init --adopt --yes").expect(5).err)
             self.assertIsNone(primary.value("SELECT to_regrole('pgcm')"))
 

@@ -45,8 +45,10 @@ class Operations(Procedures):
 
         def missing():
             return documented - {"pgcm_alert"} - set(self.p1.shell(metrics).out.split())  # there is no alert now
-        # The first lease begins after the lock delay. This cluster has no backups; backup_test.py finds their metric.
-        until(lambda: f"the metrics {missing()}", lambda: missing() == {"pgcm_backup_last_timestamp_seconds"})
+        # The first lease begins after the lock delay. This cluster has neither backups nor a second site;
+        # backup_test.py and sites_test.py find their metrics.
+        until(lambda: f"the metrics {missing()}",
+              lambda: missing() == {"pgcm_backup_last_timestamp_seconds", "pgcm_site_lag_bytes"})
 
         (logs,) = blocks(MONITORING, "Logs")
         (first_steps,) = blocks(TROUBLESHOOTING, "First steps")

@@ -2,6 +2,7 @@
 """A passive site 80 ms away, and the planned switch to it. Needs root."""
 import time
 
+from processes import run
 from scenario import main
 from two_sites import OnTwoSites
 from waiting import until
@@ -27,6 +28,14 @@ class PassiveSite(OnTwoSites):
                           self.cluster.run(self.a[0], "dsn", *flags).out)
         writers = self.cluster.run(self.a[0], "config", "haproxy").out.partition("listen standbys")[0]
         self.assertEqual(writers.count("\n    server "), 6)
+
+    def test_monitoring_shows_the_sites(self):
+        def get(path, *options):
+            curl = ("curl", "--silent", "--noproxy", "*", "--max-time", 10, *options)
+            return run(*self.primary.in_network(*curl, f"http://{self.primary.http}{path}")).expect(0).out
+        for metric in ("pgcm_site_lag_bytes", "pgcm_site_lag_seconds"):
+            self.assertRegex(get("/metrics"), rf'(?m)^{metric}{{.*site="b".*}} [\d.]+$')
+        self.assertIn("p4 (b, passive)", get("/", "--header", "Accept: text/html"))
 
     def test_commits_and_failover_stay_in_the_active_site(self):
         with self.application() as clients:
