@@ -80,16 +80,8 @@ bool waits_for_relay(DecisionContext& context, const NodePolicy& copy, const Obs
     return true;
 }
 
-}  // namespace
-
-void decide_copy(DecisionContext& context) {
+void keep_upstream(DecisionContext& context, const NodePolicy& copy) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    const auto& copy = *policy.find_copy(local.node);
-    // During a takeover the old primary may come into view again, while the new one is still passive here.
-    if (policy.is_passive(local.node) && has_session(local, std::string{recovery_session}))
-        return context.say(Rule::operation_running, local.node, {{"operation", "recover"}});
-
-    keep_delay(context, copy);
     if (serving.empty()) return context.say(Rule::no_primary);
     if (serving.size() > 1) return context.say(Rule::many_primaries, {}, {{"count", std::ssize(serving)}});
     const auto& primary = *serving.front();
@@ -101,6 +93,25 @@ void decide_copy(DecisionContext& context) {
 
     follow_primary(context, primary);
     await_clone_of_relay(context, copy, primary);
+}
+
+}  // namespace
+
+void decide_copy(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    const auto& copy = *policy.find_copy(local.node);
+    // During a takeover the old primary may come into view again, while the new one is still passive here.
+    if (policy.is_passive(local.node) && has_session(local, std::string{recovery_session}))
+        return context.say(Rule::operation_running, local.node, {{"operation", "recover"}});
+
+    keep_delay(context, copy);
+    keep_upstream(context, copy);
+
+    // While its replay waits for the delay, a standby starts no WAL receiver. So the shorter delay holds for the turn.
+    const auto turns = [](const Action& action) { return action.kind == ActionKind::follow; };
+    const bool lengthens_delay = local.replay_delay < copy.delay;
+    auto& actions = context.decision.actions;
+    if (lengthens_delay) std::stable_partition(actions.begin(), actions.end(), turns);
 }
 
 void decide_promoted_copy(DecisionContext& context) {
