@@ -90,7 +90,7 @@ std::optional<Alert> split_site_alert(const View& view, const Policy& policy) {
 }  // namespace
 
 std::optional<Alert> awaited_site_alert(View view, const Policy& policy) {
-    if (!policy.has_passive_members() || !primaries(view, cluster_system(view)).empty()) return std::nullopt;
+    if (!primaries(view, cluster_system(view)).empty()) return std::nullopt;
     for (const auto& node : view.nodes) {
         const auto word = word_of(node.node, view, policy);
         if (!word) continue;
@@ -106,7 +106,7 @@ std::optional<Alert> awaited_site_alert(View view, const Policy& policy) {
 
 std::vector<SiteLag> site_lags(const View& view, const Policy& policy) {
     const auto serving = primaries(view, cluster_system(view));
-    if (!policy.has_passive_members() || serving.size() != 1) return {};
+    if (serving.size() != 1) return {};
     const auto& primary = *serving.front();
 
     std::set<std::string> sites;
@@ -115,8 +115,8 @@ std::vector<SiteLag> site_lags(const View& view, const Policy& policy) {
     sites.erase(policy.find(primary.node)->site);
 
     std::vector<SiteLag> lags;
-    lags.reserve(sites.size());
-    for (const auto& site : sites) lags.push_back(lag_of(site, primary, view, policy));
+    const auto measure = [&](const std::string& site) { return lag_of(site, primary, view, policy); };
+    std::ranges::transform(sites, std::back_inserter(lags), measure);
     return lags;
 }
 

@@ -72,8 +72,7 @@ const Observation* holder_of_same_commits(const DecisionContext& context, const 
     if (!accepts_as(Role::standby, local) || !local.detached || !position(local)) return nullptr;
 
     for (const auto* other : view.servers()) {
-        if (other == &local || !policy.is_passive(other->node)) continue;
-        if (!position(*other) || !is_left_behind(*other, primary, policy)) continue;
+        if (!policy.is_passive(other->node) || !position(*other) || !is_left_behind(*other, primary, policy)) continue;
 
         // A strict primary of a later term was elected with all commits that had been acknowledged.
         if (policy.sync_strict && last_term_of(*other) > last_term_of(local) && term_of(local)) return other;
@@ -92,7 +91,6 @@ bool is_needed_for_commits(const DecisionContext& context, const Observation& pr
         return may_be_waited_for(node.node, primary.node, context.policy) && streams(node, primary, context.policy);
     };
     return context.policy.sync_strict && may_be_waited_for(context.local.node, primary.node, context.policy) &&
-           !context.policy.is_passive(context.local.node) &&
            std::ranges::count_if(context.view.nodes, can_confirm) < context.policy.synchronous_standbys();
 }
 

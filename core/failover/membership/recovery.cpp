@@ -94,6 +94,7 @@ std::optional<RecoveryRefusal> against_survivors(const View& view, const Survivo
 }
 
 // The whole site, if what is left of it can keep a lease and commit. Otherwise only its nodes that have survived.
+// Empty without passive members.
 std::vector<NodeName> active_after_takeover(const RecoveryPlan& plan, const View& view, const Policy& policy) {
     std::vector<NodeName> whole_site, survivors;
     std::size_t voters = 0, voters_up = 0, leaders_up = 0;
@@ -157,7 +158,7 @@ tl::expected<RecoveryPlan, RecoveryRefusal> plan_recovery(const View& view, cons
         return tl::unexpected{RecoveryRefusal{RecoveryObstacle::terms_exhausted, *view.local}};
 
     plan.version = {(recoveries + 1) * recovery_term_step, 1};
-    if (policy.has_passive_members()) plan.active = active_after_takeover(plan, view, policy);
+    plan.active = active_after_takeover(plan, view, policy);
     return plan;
 }
 

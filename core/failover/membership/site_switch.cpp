@@ -105,7 +105,6 @@ class SiteSwitchPlanner {
 
         auto* coming = next_to_come();
         if (coming != nullptr && !(coming->votes && is_up(*coming, view_))) coming = nullptr;
-        if (count(serves) < 2 && (coming == nullptr || !coming->leads)) return false;
 
         const bool is_balanced = count(serves) >= 2 && 2 * votes_there >= active_voters();
         if (!is_balanced) return coming == nullptr || has_spare_voter() ? flip(next_to_go()) : flip(coming);
@@ -119,8 +118,8 @@ class SiteSwitchPlanner {
 
     // Returns false when nothing is left to do.
     bool settle() {
-        auto *coming = next_to_come(), *going = next_to_go();
-        return flip(going != nullptr && (coming == nullptr || has_spare_voter()) ? going : coming);
+        auto* coming = next_to_come();
+        return flip(coming == nullptr || has_spare_voter() ? next_to_go() : coming);
     }
 
     const std::string site_;

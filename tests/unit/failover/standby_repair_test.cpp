@@ -296,6 +296,7 @@ TEST(SwitchoverTarget, IsReachedByTheClients) {
     cluster.reports(cluster.b(), "promises alert=not_routed why.not_routed=no+file");
     EXPECT_EQ(switchover_target(cluster.view, {}, cluster.policy), called("c"));
     EXPECT_EQ(defect_of(called("b"), cluster.view), (Reason{Rule::not_routed, called("b"), {{"message", "no file"}}}));
+    EXPECT_TRUE(needs_forced_switchover(cluster.b(), cluster.a(), cluster.view));
 }
 
 }  // namespace

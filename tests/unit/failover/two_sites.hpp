@@ -1,5 +1,6 @@
 #pragma once
 // The nodes a, b and c of site A, with the primary a and its lease, and d, e and f of the passive site B.
+#include "failover/membership/recovery.hpp"
 #include "failover/sites.hpp"
 #include "hosted_cluster.hpp"
 
@@ -35,6 +36,21 @@ struct TwoSites : testing::Test, HostedCluster {
         standby.wal_receiver->status = "streaming";
         standby.wal_receiver->sender_host = upstream.node.str();
         standby.wal_receiver->sender_port = 5432;
+    }
+    Observation& add_witness(const char* name, const char* site) {
+        policy.site_members.push_back({called(name), site, true, true});
+        auto& witness = view.passive_witnesses.emplace_back();
+        witness.node = called(name);
+        return witness;
+    }
+    // The status message of that node's agent, as the server shows it.
+    static void publish(Observation& server, const std::string& node, std::string message) {
+        server.rules[agent_session(called(node))] = std::move(message);
+    }
+    std::string rules_after_takeover() const {
+        auto recovered = policy;
+        recovered.members = {recovery_term_step, 1};
+        return rules_of(recovered);
     }
     void lose_site_b() {
         for (auto& node : view.copies) stop(node, Reach::silent);
