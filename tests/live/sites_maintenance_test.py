@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """A passive site after a long outage of the link, and in a major upgrade. Needs root."""
+import time
 from pathlib import Path
 
 from newer_servers import bin_dir
@@ -11,7 +12,7 @@ from waiting import until
 class LongOutage(OnTwoSites):
     def test_site_is_copied_across_the_link_once(self):
         self.cluster.run(self.primary, "settings", "--yes", "max_slot_wal_keep_size=64MB", "wal_keep_size=0")
-        self.cluster.wal_on_the_link(self.b, 60_000)
+        self.cluster.run(self.primary, "config", "set", "rejoin.max_rate=600kB")  # a clone takes about a minute
 
         self.link.cut_link()
         needed = self.primary.value("SELECT pg_walfile_name(pg_current_wal_lsn())")
@@ -22,13 +23,18 @@ class LongOutage(OnTwoSites):
             return not self.primary.sql(f"SELECT FROM pg_ls_waldir() WHERE name = '{needed}'")
         until("the primary drops the WAL", has_lost_wal, 120)
 
-        size = int(self.primary.value("SELECT sum(pg_database_size(oid)) FROM pg_database"))
-        sent = self.link.bytes_to_site()
+        self.primary.sql("CREATE TABLE missed AS SELECT 1 AS number")
+        clones = set()
+
+        def has_caught_up():
+            clones.update(self.primary.sql("SELECT application_name FROM pg_stat_replication WHERE state = 'backup'"))
+            time.sleep(1)
+            return self.cluster.sources(self.b) == [self.primary.name, "p4", "p4"]
         self.link.cut_link(False)
-        self.cluster.wait_active(self.a, 300)
-        self.assertEqual(self.cluster.sources(self.b), [self.primary.name, "p4", "p4"])
-        self.assertLess((self.link.bytes_to_site() - sent) / size, 1.8)
-        self.assertEqual([node.value("SELECT count(*) FROM bulk") for node in self.b], 3 * [60_000])
+        until(lambda: f"site b streams: {self.cluster.alerts(self.primary)}", has_caught_up, 400)
+        self.assertEqual(clones, {("pgcm-clone/p4",)})
+        self.cluster.wait_active(self.a)
+        self.assertEqual([node.value("SELECT number FROM missed") for node in self.b], [1, 1, 1])
 
 
 class MajorUpgrade(OnTwoSites):

@@ -72,7 +72,8 @@ class SiteWasDown(Takeover):
         self.cluster.power_on(kept)
         self.assertIs(self.cluster.wait_for_kept_node(primary), kept)
         self.assertLessEqual({row.number for row in of_a}, clients.kept(kept))
-        self.assertEqual([node.get("/replica")[0] for node in self.a], [503 if node is kept else 200 for node in self.a])
+        for node in self.a:
+            until(f"the health check of {node.name}", lambda: node.get("/replica")[0] == (503 if node is kept else 200))
         self.cluster.release(kept)
         self.cluster.wait_active(self.b)
         with self.application() as clients:
