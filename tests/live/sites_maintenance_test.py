@@ -20,7 +20,7 @@ class LongOutage(OnTwoSites):
 
         def has_lost_wal():
             self.primary.sql("SELECT pg_logical_emit_message(true, '', ''); SELECT pg_switch_wal(); CHECKPOINT", 60)
-            return not self.primary.sql(f"SELECT FROM pg_ls_waldir() WHERE name = '{needed}'")
+            return not self.primary.sql(f"SELECT 1 FROM pg_ls_waldir() WHERE name = '{needed}'")
         until("the primary drops the WAL", has_lost_wal, 120)
 
         self.primary.sql("CREATE TABLE missed AS SELECT 1 AS number")
@@ -29,7 +29,8 @@ class LongOutage(OnTwoSites):
         def has_caught_up():
             clones.update(self.primary.sql("SELECT application_name FROM pg_stat_replication WHERE state = 'backup'"))
             time.sleep(1)
-            return self.cluster.sources(self.b) == [self.primary.name, "p4", "p4"]
+            return (self.cluster.sources(self.b) == [self.primary.name, "p4", "p4"] and
+                    all(node.value("SELECT to_regclass('missed') IS NOT NULL") for node in self.b))
         self.link.cut_link(False)
         until(lambda: f"site b streams: {self.cluster.alerts(self.primary)}", has_caught_up, 400)
         self.assertEqual(clones, {("pgcm-clone/p4",)})

@@ -94,7 +94,7 @@ class Session:
         cursor = self.connection.cursor()
         cursor.execute(text)
         _wait(self.connection, time.monotonic() + seconds)
-        return cursor.fetchall() if cursor.description else []
+        return cursor.fetchall() if cursor.description is not None else []
 
     def is_over(self):
         """The server has said something while nobody asked: that it ends the session."""
