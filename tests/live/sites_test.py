@@ -31,7 +31,7 @@ class PassiveSite(OnTwoSites):
 
     def test_monitoring_shows_the_sites(self):
         def get(path, *options):
-            curl = ("curl", "--silent", "--noproxy", "*", "--max-time", 10, *options)
+            curl = ("curl", "--silent", "--noproxy", "*", "--max-time", 10, "--interface", "127.0.0.1", *options)
             return run(*self.primary.in_network(*curl, f"http://{self.primary.http}{path}")).expect(0).out
         for metric in ("pgcm_site_lag_bytes", "pgcm_site_lag_seconds"):
             self.assertRegex(get("/metrics"), rf'(?m)^{metric}{{.*site="b".*}} [\d.]+$')
