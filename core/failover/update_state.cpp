@@ -250,8 +250,8 @@ void drop_obsolete_promises(State& state, const View& view, const Observation& p
 void hasten_retries(State& state, const View& view, const Policy& policy, const Observation& primary) {
     const auto hasten = [&](ActionKind kind) {
         constexpr auto longest_delay = 4s;
-        const auto retry = state.not_before.find(std::string(name_of(kind)));
-        if (retry != state.not_before.end()) retry->second = std::min(retry->second, view.at + longest_delay);
+        for (auto& [action, retry_at] : state.not_before)
+            if (action == name_of(kind)) retry_at = std::min(retry_at, view.at + longest_delay);
     };
     if (primary.rebuild && primary.rebuild->node == view.local && stands(*primary.rebuild, view))
         hasten(ActionKind::rejoin);

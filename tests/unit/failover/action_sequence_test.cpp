@@ -1,4 +1,5 @@
 // When actions begin, and what their results change.
+#include "failover/sites.hpp"
 #include "stepped_agent.hpp"
 
 namespace pgcm::failover::action_sequence_test {
@@ -86,6 +87,15 @@ TEST(ActionResult, of_a_setting_does_not_hide_that_the_standby_has_diverged) {
     agent.learn(ActionEnded{agent.begin_setting()});
     EXPECT_EQ(agent.state().parted_from, called("b"));
     EXPECT_EQ(agent.state().not_following_since, start);
+}
+
+TEST(ActionBackoff, applies_to_a_checked_rejoin_that_fails_for_another_cause_than_commits) {
+    Standby agent;
+    agent.fail(agent.begin(ActionKind::follow), ErrorCode::parted);
+    auto rejoin = agent.begin(ActionKind::rejoin);
+    rejoin.value = unless_it_has_commits;
+    agent.fail(rejoin);
+    EXPECT_TRUE(agent.has_failure("rejoin"));
 }
 
 TEST(ActionBackoff, applies_to_a_rejoin_that_finds_diverged_wal_and_ends_with_streaming) {

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <set>
 
 namespace pgcm::failover {
 namespace {
@@ -50,6 +51,25 @@ TEST(Assess, a_healthy_pair_is_quiet) {
     const auto alerts = assess(pair.view, pair.policy);
     EXPECT_TRUE(alerts.empty()) << name_of(alerts.front().code);
     EXPECT_EQ(verdict(pair.view, alerts), Verdict::healthy);
+}
+
+TEST(Assess, rejected_logins_are_named_in_the_alerts_that_they_cause) {
+    Pair pair;
+    pair.policy.quorum = Quorum::majority;
+    pair.policy.witnesses = {called("w")};
+    auto& witness = pair.view.witnesses.emplace_back();
+    witness.node = called("w");
+    witness.reach = Reach::silent;
+    for (auto& node : pair.view.nodes) {
+        node.reach = Reach::rejecting;
+        node.sqlstate = "28P01";
+    }
+
+    std::set<AlertCode> caused, others;
+    for (const auto& alert : assess(pair.view, pair.policy))
+        (std::ranges::count(alert.facts, Fact{"login_failed", true}) > 0 ? caused : others).insert(alert.code);
+    EXPECT_EQ(caused, (std::set{AlertCode::no_primary, AlertCode::node_unreachable}));
+    EXPECT_TRUE(others.contains(AlertCode::witness_unreachable));
 }
 
 TEST(Assess, lag_by_what_is_replayed) {

@@ -1,4 +1,5 @@
 // When the active site may lead without having seen a primary.
+#include "failover/invariants.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/site_lag.hpp"
 #include "failover/sites.hpp"
@@ -114,6 +115,16 @@ TEST_F(ColdStart, KeepsAFormerPrimaryDownWithoutALease) {
 
     policy.awaits_passive_site = false;
     EXPECT_TRUE(scan().does(ActionKind::start));
+}
+
+TEST_F(ColdStart, ForbidsAskingForPromisesButNotGivingOne) {
+    lose_site_b();
+    lose_primary();
+    ASSERT_TRUE(waits());
+    decision.promises = Promise{9, called("c")};
+    assert_invariants(view, state, policy, decision);
+    decision.promises->to = called("b");
+    EXPECT_DEATH(assert_invariants(view, state, policy, decision), "awaited_site");
 }
 
 TEST_F(ColdStart, ConcernsNoClusterWithOneSite) {

@@ -27,6 +27,11 @@ TEST_F(FailedFollow, IsRepeatedSoonWhileCommitsLackAStandby) {
     EXPECT_EQ(delay_after(5min), 4s);
 }
 
+TEST_F(FailedFollow, HastensNoOtherAction) {
+    state.not_before["promote"] = view.at + 5min;
+    EXPECT_EQ(update().not_before.at("promote"), view.at + 5min);
+}
+
 TEST_F(FailedFollow, KeepsItsDelayIfNoCommitWaits) {
     policy.sync_strict = false;
     EXPECT_EQ(delay_after(5min), 5min);

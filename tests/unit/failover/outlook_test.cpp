@@ -79,6 +79,12 @@ TEST(Outlook, CountsOnlyOnASuccessorThatClientsReach) {
     EXPECT_EQ(cluster.without("a"), "not_routed b;not_routed c;");
 }
 
+TEST(Outlook, NamesASuccessorWithAnotherDefect) {
+    Cluster cluster;
+    cluster.reports(cluster.b(), "promises alert=start_would_fail");
+    EXPECT_TRUE(cluster.without("a").starts_with("not_serving b;"));
+}
+
 TEST(Outlook, NeedsOnePrimary) {
     Cluster cluster;
     cluster.b().role = Role::primary;
