@@ -51,8 +51,10 @@ bool is_being_cloned(const Observation& relay, const DecisionContext& context, c
 void await_clone_of_relay(DecisionContext& context, const NodePolicy& copy, const Observation& primary) {
     const auto& [view, state, policy, local, serving, decision] = context;
     auto& actions = context.decision.actions;
-    const auto clone = std::ranges::find(actions, wal_is_missing, &Action::value);
+    const auto clone = std::ranges::find(actions, ActionKind::rejoin, &Action::kind);
     if (clone == actions.end() || copy.follows) return;
+    // Either its slot is invalidated, or an attempt to follow has found that its WAL does not lead to the primary's.
+    if (clone->value != wal_is_missing && state.parted_from != primary.node) return;
 
     for (const auto* relay : view.servers()) {
         if (!may_relay_to(relay->node, copy, policy) || !is_being_cloned(*relay, context, primary)) continue;

@@ -177,6 +177,16 @@ TEST_F(AfterALongOutage, DoesNotWaitForAChosenRelay) {
     EXPECT_TRUE(clones());
 }
 
+TEST_F(AfterALongOutage, WaitsAfterAFailedFollowButNotForARewind) {
+    clone("d");
+    a().inventory->slots.reset();
+    a().mark = PromotionMark{"a", Timeline{1}, 3};
+    e().timeline = Timeline{2};
+    EXPECT_TRUE(clones());
+    state.parted_from = called("a");
+    EXPECT_FALSE(clones());
+}
+
 TEST_F(AfterALongOutage, OnlyTheCloneWaits) {
     clone("d");
     a().inventory->slots.reset();
