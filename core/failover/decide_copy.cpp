@@ -35,34 +35,6 @@ void follow_relay(DecisionContext& context, const Observation& relay, const Obse
     context.act(ActionKind::follow, next.node);
 }
 
-// From the start of its clone until it has had the time to stream. A clone that fails ends this too.
-bool is_being_cloned(const Observation& relay, const DecisionContext& context, const Observation& primary) {
-    const auto& [view, state, policy, local, serving, decision] = context;
-    if (!has_session(primary, agent_session(relay.node))) return false;
-    const auto replicas = primary.replicas.value_or(std::vector<Replica>{});
-    if (std::ranges::count(replicas, clone_session(relay.node), &Replica::application_name) > 0) return true;
-
-    if (relay.reach != Reach::accepting)
-        return relay.last_contact && view.at < *relay.last_contact + policy.follow_check_after;
-    return relay.started_at && relay.server_time < *relay.started_at + policy.follow_check_after;
-}
-
-// After a long outage of the link, each node of a passive site needs a clone. Only the first one crosses the link.
-void await_clone_of_relay(DecisionContext& context, const NodePolicy& copy, const Observation& primary) {
-    const auto& [view, state, policy, local, serving, decision] = context;
-    auto& actions = context.decision.actions;
-    const auto clone = std::ranges::find(actions, ActionKind::rejoin, &Action::kind);
-    if (clone == actions.end() || copy.follows) return;
-    // Either its slot is invalidated, or an attempt to follow has found that its WAL does not lead to the primary's.
-    if (clone->value != wal_is_missing && state.parted_from != primary.node) return;
-
-    for (const auto* relay : view.servers()) {
-        if (!may_relay_to(relay->node, copy, policy) || !is_being_cloned(*relay, context, primary)) continue;
-        actions.erase(clone);
-        return context.say(Rule::operation_running, relay->node, {{"operation", "rejoin"}});
-    }
-}
-
 // A relay that restarts, or has yet to turn to a new primary, is no reason to stream from elsewhere.
 bool waits_for_relay(DecisionContext& context, const NodePolicy& copy, const Observation& primary) {
     const auto& [view, state, policy, local, serving, decision] = context;
@@ -91,10 +63,7 @@ void keep_upstream(DecisionContext& context, const NodePolicy& copy) {
     if (copy.delay > 0ms && local.replays_own_wal) return context.say(Rule::replay_delayed, local.node);
     const auto& source = source_of(copy, view, primary, policy);
     if (&source != &primary) return follow_relay(context, source, primary);
-    if (waits_for_relay(context, copy, primary)) return;
-
-    follow_primary(context, primary);
-    await_clone_of_relay(context, copy, primary);
+    if (!waits_for_relay(context, copy, primary)) follow_primary(context, primary);
 }
 
 }  // namespace
