@@ -194,6 +194,8 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
     if (!is_copy(context)) {
         say_word(context);
         context.decision.says.site_is_active = knows_site_is_active(view, state, policy);
+    } else if (policy.is_passive(local->node)) {
+        context.decision.says.repairing = state.operation == name_of(ActionKind::rejoin);
     }
     if (yields_to_recovery(context)) return std::move(context.decision);
     if (fences(context)) return std::move(context.decision);

@@ -1,10 +1,14 @@
 // What the agent of a copy decides: its server follows, and never leads.
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
+#include "model/promise.hpp"
 #include "model/relay.hpp"
 
 namespace pgcm::failover {
 namespace {
+
+// A clone across a slow link may take hours, but the flag of a frozen agent stays for ever.
+constexpr auto longest_wait_for_turn = 24h;
 
 void keep_delay(DecisionContext& context, const NodePolicy& copy) {
     const auto& delay = context.local.replay_delay;
@@ -35,6 +39,43 @@ void follow_relay(DecisionContext& context, const Observation& relay, const Obse
     context.act(ActionKind::follow, next.node);
 }
 
+// Only the primary's record counts, so that all nodes of a site read the same one.
+bool announces_rejoin(const NodeName& node, const Observation& primary) {
+    const auto message = primary.rules.find(agent_session(node));
+    return message != primary.rules.end() && read_word(word_in(message->second), {}).repairing;
+}
+
+// Returns true if no other node of the site rejoins, or is about to. This is Burns' mutual exclusion with one flag for
+// each agent: a node withdraws its flag for that of an earlier one, and otherwise waits until only its own is up.
+bool has_turn_to_rejoin(DecisionContext& context, const NodePolicy& copy, const Observation& primary) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    for (const auto& member : policy.site_members) {
+        const bool is_local = member.name == copy.name;
+        if (is_local) context.decision.says.repairing = true;
+        if (is_local || member.site != copy.site || !announces_rejoin(member.name, primary)) continue;
+
+        context.say(Rule::operation_running, member.name, {{"operation", "rejoin"}});
+        return false;
+    }
+    return !primary.rules.contains(agent_session(copy.name)) || announces_rejoin(copy.name, primary);
+}
+
+// A passive site without a relay repairs one node first. So only one clone crosses the link, and meanwhile the other
+// nodes keep the data with which they could take over.
+void await_turn_to_rejoin(DecisionContext& context, const NodePolicy& copy, const Observation& primary) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    auto& actions = context.decision.actions;
+    const auto rejoin = std::ranges::find(actions, ActionKind::rejoin, &Action::kind);
+    if (rejoin == actions.end() || !policy.is_passive(copy.name) || state.predates_recovery) return;
+    if (view.at >= state.not_following_since.value_or(view.at) + longest_wait_for_turn) return;
+
+    const bool has_diverged = rejoin->value != wal_is_missing;
+    if (!waits_after_failure(context, ActionKind::rejoin) && has_turn_to_rejoin(context, copy, primary)) return;
+
+    actions.erase(rejoin);
+    if (has_diverged && local.upstream) context.act(ActionKind::detach, local.node);  // as in leave_history()
+}
+
 // A relay that restarts, or has yet to turn to a new primary, is no reason to stream from elsewhere.
 bool waits_for_relay(DecisionContext& context, const NodePolicy& copy, const Observation& primary) {
     const auto& [view, state, policy, local, serving, decision] = context;
@@ -63,7 +104,10 @@ void keep_upstream(DecisionContext& context, const NodePolicy& copy) {
     if (copy.delay > 0ms && local.replays_own_wal) return context.say(Rule::replay_delayed, local.node);
     const auto& source = source_of(copy, view, primary, policy);
     if (&source != &primary) return follow_relay(context, source, primary);
-    if (!waits_for_relay(context, copy, primary)) follow_primary(context, primary);
+    if (waits_for_relay(context, copy, primary)) return;
+
+    follow_primary(context, primary);
+    await_turn_to_rejoin(context, copy, primary);
 }
 
 }  // namespace

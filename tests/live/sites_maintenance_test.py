@@ -10,8 +10,9 @@ from waiting import until
 
 
 class LongOutage(OnTwoSites):
-    def test_site_is_cloned_and_streams_from_its_relay_again(self):
+    def test_site_is_copied_across_the_link_once(self):
         self.cluster.run(self.primary, "settings", "--yes", "max_slot_wal_keep_size=64MB", "wal_keep_size=0")
+        self.cluster.run(self.primary, "config", "set", "rejoin.max_rate=1MB")  # a clone takes half a minute
 
         self.link.cut_link()
         needed = self.primary.value("SELECT pg_walfile_name(pg_current_wal_lsn())")
@@ -23,13 +24,16 @@ class LongOutage(OnTwoSites):
         until("the primary drops the WAL", has_lost_wal, 120)
 
         self.primary.sql("CREATE TABLE missed AS SELECT 1 AS number")
+        clones = set()
 
         def has_caught_up():
+            clones.update(self.primary.sql("SELECT application_name FROM pg_stat_replication WHERE state = 'backup'"))
             time.sleep(1)
             return (self.cluster.sources(self.b) == [self.primary.name, "p4", "p4"] and
                     all(node.value("SELECT to_regclass('missed') IS NOT NULL") for node in self.b))
         self.link.cut_link(False)
         until(lambda: f"site b streams: {self.cluster.alerts(self.primary)}", has_caught_up, 400)
+        self.assertEqual(len(clones), 1, clones)
         self.assertEqual([node.value("SELECT number FROM missed") for node in self.b], [1, 1, 1])
 
 

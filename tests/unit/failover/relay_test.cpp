@@ -82,6 +82,96 @@ TEST_F(BehindARelay, DoesNotWaitIfThereIsNone) {
     EXPECT_TRUE(turns_to("a"));
 }
 
+// The primary has dropped the WAL that e needs, and e has waited long enough for d to stream.
+struct AfterALongOutage : BehindARelay {
+    AfterALongOutage() {
+        a().inventory->slots = {Slot{"pgcm_e", true, false, {}, {}, "lost"}};
+        e().upstream = Address{"a", 5432};
+        for (const auto* name : {"d", "e", "f"}) flag(name, false);
+        scan();
+        a().inventory->taken_at = view.at;
+        scan(5min);
+    }
+    bool rejoins() { return scan().does(ActionKind::rejoin); }
+    void flag(const char* name, bool is_up = true) {
+        publish(a(), name, rules_of(policy) + (is_up ? " | repairing" : ""));
+    }
+};
+
+TEST_F(AfterALongOutage, RejoinsOnceThePrimaryShowsItsFlag) {
+    EXPECT_FALSE(rejoins());
+    EXPECT_TRUE(decision.says.repairing);
+    EXPECT_TRUE(decision.actions.empty());
+
+    flag("e");
+    flag("b");  // of the other site
+    EXPECT_TRUE(rejoins());
+}
+
+TEST_F(AfterALongOutage, RejoinsAtOnceIfThePrimaryShowsNoStatus) {
+    a().rules.clear();
+    EXPECT_TRUE(rejoins());
+}
+
+TEST_F(AfterALongOutage, WithdrawsItsFlagForAnEarlierNode) {
+    flag("d");
+    flag("e");
+    EXPECT_FALSE(rejoins());
+    EXPECT_FALSE(decision.says.repairing);
+    EXPECT_EQ(decision.reasons.back(), (Reason{Rule::operation_running, called("d"), {{"operation", "rejoin"}}}));
+}
+
+TEST_F(AfterALongOutage, KeepsItsFlagWhileALaterNodeRejoins) {
+    flag("e");
+    flag("f");
+    EXPECT_FALSE(rejoins());
+    EXPECT_TRUE(decision.says.repairing);
+}
+
+TEST_F(AfterALongOutage, WaitsForADayAtMost) {
+    flag("d");
+    view.at = *state.not_following_since + 24h - 1ms;
+    EXPECT_FALSE(rejoins());
+    EXPECT_TRUE(scan(1ms).does(ActionKind::rejoin));
+}
+
+TEST_F(AfterALongOutage, LeavesTheTurnToOthersAfterAFailure) {
+    flag("e");
+    state.not_before["rejoin"] = view.at + 1min;
+    EXPECT_FALSE(rejoins());
+    EXPECT_FALSE(decision.says.repairing);
+}
+
+TEST_F(AfterALongOutage, DetachesDivergedWalWhileItWaits) {
+    flag("d");
+    a().mark = PromotionMark{"a", Timeline{1}, 3};
+    state.parted_from = called("a");
+    EXPECT_EQ(scan().decision.actions, (std::vector{Action{ActionKind::detach, called("e"), ""}}));
+    e().upstream.reset();
+    EXPECT_TRUE(scan().decision.actions.empty());
+}
+
+TEST_F(AfterALongOutage, KeepsItsFlagUpDuringItsRejoin) {
+    stop(e());
+    state.operation = "rejoin";
+    EXPECT_TRUE(scan().decision.says.repairing);
+    state.operation = "start";
+    EXPECT_FALSE(scan().decision.says.repairing);
+}
+
+TEST_F(AfterALongOutage, TakesNoTurnsInTheActiveSite) {
+    policy.site_members.clear();
+    EXPECT_TRUE(rejoins());
+    state.operation = "rejoin";
+    EXPECT_FALSE(scan().decision.says.repairing);
+}
+
+TEST_F(AfterALongOutage, TakesNoTurnsIfItMayHaveToKeepCommits) {
+    flag("d");
+    policy.members = {recovery_term_step, 1};
+    EXPECT_TRUE(rejoins());
+}
+
 // It is active, has no vote, and is configured to follow b.
 struct BehindAChosenRelay : BehindARelay {
     BehindAChosenRelay() {
