@@ -165,7 +165,7 @@ struct Observation {
     std::optional<std::vector<Replica>> replicas;
     std::optional<bool> read_only;            // default_transaction_read_only
     std::optional<milliseconds> commit_wait;  // primary: how long a commit has waited for a synchronous standby
-    std::optional<std::vector<TimelineSwitch>> history;  // primary: how its timeline came to be, oldest first
+    std::optional<std::vector<TimelineSwitch>> history;  // of a primary or detached passive node, oldest first
     std::optional<PromotionMark> mark;                   // the last promotion that it knows of
     Edition members;                                     // the list of the cluster's members that its catalog has
     std::optional<Pause> pause;                          // as its catalog has it
