@@ -99,9 +99,13 @@ bool expects_agents(const View& view, const Policy& policy) {
            std::ranges::any_of(view.nodes, is_tended);
 }
 
+bool reports_lockout(const Observation& node, const View& view) {
+    return !status_value(all_messages(node, view), locked_out_key).empty();
+}
+
 bool is_logged_in(const Observation& node, const Observation& voter, const View& view) {
     if (voter.reach != Reach::accepting) return false;
-    if (voter.node == node.node && !status_value(all_messages(node, view), locked_out_key).empty()) return false;
+    if (voter.node == node.node && reports_lockout(node, view)) return false;
 
     const auto is_listed = [&](std::string_view key, std::ptrdiff_t place) {
         const auto list = fmt::format(",{},", status_value(all_messages(node, view), key));

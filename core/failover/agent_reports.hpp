@@ -13,6 +13,8 @@ bool is_connected(const Observation& node, const View& view);
 bool has_agent(const Observation& node, const View& view, const Policy& policy);
 // A cluster that files configure and that uses no lease may only be monitored.
 bool expects_agents(const View& view, const Policy& policy);
+// Its agent gets no new login on its own server, though its open sessions may go on.
+bool reports_lockout(const Observation& node, const View& view);
 // Whether the agent of `node` is logged in to that server or witness, which accepts connections from here.
 bool is_logged_in(const Observation& node, const Observation& voter, const View& view);
 

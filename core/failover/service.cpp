@@ -175,8 +175,11 @@ bool shows_damage(const View& view) {
 
 bool is_agent_locked_out(const View& view) {
     if (!view.host || !view.host->service_fault || service_fault(view)) return false;
-    const auto& sqlstate = view.host->service_fault->sqlstate;
-    return sqlstate.empty() || sqlstate.starts_with("28");
+    const auto& fault = *view.host->service_fault;
+    // A role at its connection limit, no right to connect, and a closed database share their codes with other errors.
+    const auto is_mentioned = [&](std::string_view words) { return fault.message.find(words) != std::string::npos; };
+    constexpr std::array refusals{"connections for role", "denied for database", "not currently accepting connections"};
+    return fault.sqlstate.empty() || fault.sqlstate.starts_with("28") || std::ranges::any_of(refusals, is_mentioned);
 }
 
 bool reports_fault(const NodeName& node, const View& view, const Policy& policy) {

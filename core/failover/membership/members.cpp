@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "failover/agent_reports.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/promises.hpp"
 #include "failover/rules.hpp"
@@ -90,6 +91,9 @@ std::string against_writing(const View& view, const Policy& policy) {
     };
     if (policy.quorum == Quorum::majority && std::ranges::count_if(view.voters(), backs) < majority_of(policy.voters()))
         return "the lease of " + primary.str() + " is not valid yet";
+    // Each version makes the agents reconnect. If pgcm's role is locked, no primary would be left to unlock it.
+    if (policy.quorum == Quorum::majority && reports_lockout(*serving.front(), view))
+        return "the agent of " + primary.str() + " gets no new login, so it would lose the lease";
     // The first list is made of the files, which nobody has compared yet.
     return policy.members == Edition{} ? agent_behind(view, policy) : works_by_another(primary, view, policy);
 }

@@ -119,6 +119,20 @@ TEST(Members, a_change_names_what_it_waits_for) {
     EXPECT_EQ(why(), "there is no primary");
 }
 
+TEST(Members, none_is_written_while_the_primarys_agent_could_not_reconnect) {
+    Three three;
+    auto& a = three.view.nodes[0];
+    const auto locked_out = rules_of(three.policy) + " | locked_out=1";
+    a.rules[agent_session(three.view.nodes[1].node)] = locked_out;
+    EXPECT_EQ(against_writing(three.view, three.policy), "");
+
+    a.rules[agent_session(a.node)] = locked_out;
+    EXPECT_EQ(against_writing(three.view, three.policy),
+              "the agent of a gets no new login, so it would lose the lease");
+    three.policy.quorum = Quorum::any;
+    EXPECT_EQ(against_writing(three.view, three.policy), "");
+}
+
 TEST(Members, a_newer_list_is_no_reason_to_give_locks_away) {
     Three three;
     three.view.local = three.policy.local;

@@ -284,6 +284,10 @@ TEST_F(FailingPrimary, ItsAgentReportsThatItIsLockedOut) {
     EXPECT_EQ(message("28P01", ""), "rules | locked_out=1");
     EXPECT_EQ(message("", "no password supplied"), "rules | locked_out=1");
     EXPECT_EQ(message("", "could not fork"), "rules");
+    EXPECT_EQ(message("53300", "sorry, too many clients already"), "rules");
+    EXPECT_EQ(message("53300", "too many connections for role \"pgcm\""), "rules | locked_out=1");
+    EXPECT_EQ(message("42501", "permission denied for database \"pgcm\""), "rules | locked_out=1");
+    EXPECT_EQ(message("55000", "database \"pgcm\" is not currently accepting connections"), "rules | locked_out=1");
     EXPECT_EQ(message("53300", ""), "rules");
 }
 
