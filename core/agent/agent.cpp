@@ -198,7 +198,9 @@ failover::Output Agent::step(failover::Learned learned) {
         begin_fence(*output.begin, output.turn->guard.value_or(now));
         output.begin.reset();
     }
-    if (output.turn) publish(*output.turn);
+    // A primary's first turns may come before another site has answered, which is no reason for an alert.
+    if (output.turn && std::ranges::count(output.turn->view.servers(), Reach::unknown, &Observation::reach) == 0)
+        publish(*output.turn);
     if (output.turn) poolers_.observe(output.turn->view);
     if (output.turn && virtual_ip_) virtual_ip_->observe(output.turn->view);
     if (output.turn && node_checker_) run_checks(*output.turn, output.begin.has_value());

@@ -80,8 +80,9 @@ std::string_view essential_text(const Alert& alert) {
 }  // namespace
 
 bool is_connected(const Observation& node, const View& view) {
-    return std::ranges::any_of(
-        view.nodes, [&](const Observation& server) { return has_session(server, agent_session(node.node)); });
+    const auto shows_agent = [&](const Observation& server) { return has_session(server, agent_session(node.node)); };
+    // The agent of a passive node may reach no voter.
+    return shows_agent(node) || std::ranges::any_of(view.nodes, shows_agent);
 }
 
 bool has_agent(const Observation& node, const View& view, const Policy& policy) {

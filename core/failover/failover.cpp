@@ -25,6 +25,16 @@ std::string remark_of(const Policy& policy, const Word& word) {
     return rules_of(policy) + (text.empty() ? "" : " | " + text);
 }
 
+// Not before all nodes were looked at. But a primary's lease would run out while its new agent, as after each change of
+// the membership, waits for the logins across a slow or dead link to another site.
+bool can_judge(const View& view, const Policy& policy, bool needs_lease) {
+    const bool is_urgent = needs_lease && policy.has_passive_members() && accepts_as(Role::primary, *view.local_node());
+    return std::ranges::all_of(view.servers(), [&](const Observation* node) {
+        return node->reach != Reach::unknown ||
+               (is_urgent && policy.find(node->node)->site != policy.find(*view.local)->site);
+    });
+}
+
 // Doubles with every failure in a row.
 milliseconds back_off(const Policy& policy, int earlier_failures) {
     const auto first = std::max<milliseconds>(policy.scan_period, 1s);
@@ -91,10 +101,7 @@ Output Failover::step(const Input& input) {
     const char* cause = std::visit([&](const auto& learned) { return learn(learned, now, out); }, input.learned);
     count_proxy_votes(input.view);
     if (const char* news = lease_news(now, out); cause == nullptr) cause = news;
-    // Before all nodes were looked at there is nothing to judge.
-    const auto servers = input.view.servers();
-    const bool all_seen = std::ranges::find(servers, Reach::unknown, &Observation::reach) == servers.end();
-    const bool turns = cause != nullptr && all_seen;
+    const bool turns = cause != nullptr && can_judge(input.view, policy_, acts_ && lease_);
     const bool is_first_turn = turns && !has_turned_;
     if (turns) turn(input, cause, out);
     out.wake_at = look_again_at_;
