@@ -9,6 +9,7 @@
 #include "failover/membership/site_switch.hpp"
 #include "failover/promises.hpp"
 #include "failover/rules.hpp"
+#include "failover/sites.hpp"
 #include "failover/update_state.hpp"
 #include "model/relay.hpp"
 #include "model/sync_set.hpp"
@@ -177,6 +178,7 @@ bool is_recovery_complete(const View& view, const Policy& policy) {
     const auto is_ready = [&](const Observation* node) {
         if (policy.has_passive_members() && (policy.is_passive(node->node) || node->reach != Reach::accepting))
             return true;
+        if (may_keep_lost_commits(*node, view, policy)) return true;  // it waits for the operator, with an alert
         const auto& upstream = source_of(*policy.find(node->node), view, primary, policy);
         return agent_has_membership(*node, policy) && (node == &primary || streams(*node, upstream, policy));
     };

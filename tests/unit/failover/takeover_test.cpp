@@ -131,6 +131,23 @@ TEST_F(CompletedTakeover, WaitsOnlyForTheActiveNodesThatAreUp) {
 
 using Survivor = TwoSites;
 
+TEST_F(Survivor, ThatKeepsLostCommitsDoesNotHoldUpTheTakeover) {
+    policy.members = {recovery_term_step, 1};
+    promote(a());
+    a().mark = PromotionMark{"takeover", Timeline{2}, recovery_term_step};
+    a().history = {TimelineSwitch{Timeline{1}, Lsn{0x4000}}};
+    vote_for_a(recovery_term_step);
+    stop(b());
+    c().sessions = a().sessions = std::vector{agent_session(called("a"))};
+    publish(a(), "a", rules_of(policy));
+    a().synchronous_standby_names = "";
+    c().mark = PromotionMark{"old", Timeline{1}, 3};
+    c().wal_receiver.reset();
+    EXPECT_FALSE(is_recovery_complete(view, policy));
+    c().detached = true;
+    EXPECT_TRUE(is_recovery_complete(view, policy));
+}
+
 TEST_F(Survivor, OfATakeoverDoesNotTurnToTheOldPrimary) {
     be("d");
     d().timeline = Timeline{a().timeline->value + 1};
