@@ -377,7 +377,7 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "{node|a node} has saved WAL files that are missing in the archive[, in {path}]; archive them, then delete their "
      "directory, which `pgcm history` names there"},
     {AlertCode::wal_diverged,
-     "{node|a node} was a second primary, and the WAL of its discarded commits was saved[ in {path}]; inspect it with "
+     "{node|a node} had commits that the primary lacks, and their WAL was saved[ in {path}]; inspect it with "
      "pg_waldump, then delete its directory, which `pgcm history` names there"},
     {AlertCode::maintenance, "{node|a node} is in maintenance[ ({why})]; `pgcm resume NODE` ends that"},
     {AlertCode::operation_planned,
