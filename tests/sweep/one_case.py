@@ -4,11 +4,13 @@ import sys
 from pathlib import Path
 
 from cases import SITE_SWITCH, Case
+from changes import LONGEST_COMMAND
 from cluster import guard
 from faults import NoEffect
 from hosts import SQL_ERRORS, Site, say
 from kept_logs import keep_logs
 from oracle import HEALING, Oracle, summary, wait
+from template import BASE
 from waiting import until
 
 LONGEST_SWITCH = 200  # seconds
@@ -46,6 +48,8 @@ def try_case(case, site):
         is_complete = not site.change or wait(site.change.repeat, HEALING, pause=10)
         if case.moment == SITE_SWITCH:
             wait(lambda: "operation_planned" not in summary(site.status()), LONGEST_SWITCH, pause=5)
+        elif case.layout == "sites" and site.command:  # six restarts outlast the damage, and are healthy in between
+            wait(lambda: site.command.poll() is not None, LONGEST_COMMAND, pause=1)
         oracle.after_repair()
         if not is_complete and oracle.require(5, site.change.repeat(), f"the {case.moment} cannot be continued"):
             oracle.after_repair()
@@ -57,7 +61,11 @@ def try_case(case, site):
 def main():
     guard(seconds=600)
     case = Case.named(sys.argv[2])
-    site, result = Site(case, Path(sys.argv[1])), {}
+    try:
+        site, result = Site(case, Path(sys.argv[1])), {}
+    except AssertionError:
+        keep_logs(BASE)
+        raise
     try:
         result = try_case(case, site)
     finally:

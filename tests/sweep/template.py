@@ -13,6 +13,7 @@ from processes import run
 from volume_cluster import VolumeCluster
 from waiting import until
 
+BASE = Path("/tmp/pgcm-live-sweep")
 SITE_SIZE = 3
 
 
@@ -23,7 +24,7 @@ class CopiedCluster(VolumeCluster):
     def __init__(self, *parts):
         assert os.getppid() == 1, "tests/sweep/run starts this"
         super().__init__(*parts)
-        self.base = self.base.rename("/tmp/pgcm-live-sweep")
+        self.base = self.base.rename(BASE)
         self.dir, self.program = self.base / self.dir.name, str(self.base / Path(self.program).name)
         self.subnet = "127.250.0"
 
