@@ -35,9 +35,16 @@ class Pooler:
         return self.cluster.pgcm(self.cluster["p1"], "config", "pgbouncer", "--dir", self.dir, "--output", self.dir,
                                  *self.options, *options).expect(code)
 
+    def in_network(self, *command):
+        return self.cluster["p1"].in_network(*command)
+
+    @property
+    def reached_at(self):
+        """By the test itself."""
+        return self.host
+
     def start(self):
-        command = self.cluster["p1"].in_network(shutil.which("pgbouncer", path="/usr/sbin:/usr/bin"),
-                                                self.main_file)
+        command = self.in_network(shutil.which("pgbouncer", path="/usr/sbin:/usr/bin"), self.main_file)
         with open(self.dir / "pgbouncer.log", "ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         until(lambda: f"{self.name} starts\n{(self.dir / 'pgbouncer.log').read_text()}", self.answers)
@@ -61,8 +68,9 @@ class Pooler:
     def console(self, command):
         passfile = (self.cluster.dir / ".pgpass").read_text()
         password = next(line for line in passfile.splitlines() if ":pgcm:" in line).rpartition(":")[2]
-        connection = psycopg2.connect(host=self.host, port=PORT, user="pgcm", password=password, dbname="pgbouncer",
-                                      connect_timeout=10, cursor_factory=psycopg2.extras.RealDictCursor)
+        connection = psycopg2.connect(host=self.reached_at, port=PORT, user="pgcm", password=password,
+                                      dbname="pgbouncer", connect_timeout=10,
+                                      cursor_factory=psycopg2.extras.RealDictCursor)
         try:
             connection.autocommit = True
             cursor = connection.cursor()
@@ -73,7 +81,7 @@ class Pooler:
 
     @property
     def client(self):
-        return {"host": self.host, "port": PORT, "user": APP, "password": APP_PASSWORD, "dbname": "postgres"}
+        return {"host": self.reached_at, "port": PORT, "user": APP, "password": APP_PASSWORD, "dbname": "postgres"}
 
     @property
     def dsn(self):

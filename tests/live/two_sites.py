@@ -6,13 +6,27 @@ import time
 
 from clients import Clients, overlap
 from cluster import PGCM
-from network import SUBNET
+from network import CLIENT, SUBNET
 from network_cluster import NetworkCluster
+from pgbench import APP, create_application
+from pooler import Pooler
+from processes import run
 from scenario import Scenario
 from waiting import until
 from witness_server import WitnessServer
 
 SWITCH = 300  # seconds that a switch may take in a test
+
+
+class SharedPooler(Pooler):
+    """Beside the clients, so both sites reach it without their link. The test itself has no route there."""
+
+    def in_network(self, *command):
+        return [*self.cluster.outside, *self.cluster.become_owner, *command]
+
+    @property
+    def reached_at(self):
+        return str(self.dir)
 
 
 class TwoSites(NetworkCluster):
@@ -22,7 +36,8 @@ class TwoSites(NetworkCluster):
     def __init__(self, size=3, round_trip=80):
         super().__init__()
         self.size, self.round_trip, self.subnet = size, round_trip, SUBNET
-        self.a, self.b, self.third_voters = [], [], {}
+        self.a, self.b, self.third_voters, self.pooler = [], [], {}, None
+        self.outside = ["nsenter", f"--net=/run/netns/{self.network.namespace(CLIENT)}"]
 
     def build_first_site(self):
         self.set_up(self.size)
@@ -51,6 +66,8 @@ class TwoSites(NetworkCluster):
         """The witnesses need their namespaces to stop."""
         for witness in self.third_voters.values():
             witness.remove()
+        if self.pooler:
+            self.pooler.kill()
         super().remove()
 
     def add_witness(self, site, host):
@@ -58,6 +75,15 @@ class TwoSites(NetworkCluster):
         self.other_servers.append(witness)
         self.third_voters[site] = witness
         self.run(self.primary(), "witness", "add", f"w{site}", witness.conninfo, "--site", site)
+
+    def add_pooler(self):
+        primary = self.primary()
+        create_application(primary)
+        run(*self.outside, "ip", "address", "add", f"{SUBNET}.201/24", "dev", "eth0").expect(0)
+        self.run(primary, "hba", "add", "--yes", f"host postgres {APP} {SUBNET}.0/24 scram-sha-256")
+        self.pooler = SharedPooler(self, 1)
+        self.run(primary, "pooler", "add", self.pooler.name, self.pooler.conninfo, "--site", "a")
+        return self.pooler
 
     def run(self, node, *words, code=0):
         return self.pgcm(node, *words, seconds=SWITCH).expect(code)
