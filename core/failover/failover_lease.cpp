@@ -5,6 +5,7 @@
 #include "failover/failover.hpp"
 #include "failover/lease_validity.hpp"
 #include "failover/manual_checks.hpp"
+#include "failover/membership/recovery.hpp"
 #include "failover/repair.hpp"
 #include "failover/rules.hpp"
 #include "failover/sync_record.hpp"
@@ -69,9 +70,18 @@ static bool was_just_promoted(const View& view, const State& state, const Policy
     return is_own_promotion && state.serving_since && view.at < *state.serving_since + policy.probe_timeout;
 }
 
+// `pgcm recover` may lose its session here after it has promoted another node. So only a primary of the active site
+// shows that no takeover has come of it. One that succeeds ends this agent, with the new membership.
+static bool may_be_in_takeover(bool was_so, const View& view) {
+    const auto leads = [](const Observation& node) { return accepts_as(Role::primary, node); };
+    return has_session(*view.local_node(), std::string{recovery_session}) ||
+           (was_so && std::ranges::none_of(view.nodes, leads));
+}
+
 // These depend on this agent's clock and memory, so they are not part of a decision, which the journal must reproduce.
 Word Failover::with_timed_items(Word word, const View& view) {
     word.remedies = state_.remedies;
+    if (view.local && policy_.is_passive(*view.local)) word.promoting = may_be_in_takeover(said_.promoting, view);
     if (!lease_) return word;
 
     if (policy_.sync_adaptive) {

@@ -34,7 +34,8 @@ bool sees_leader(const View& view, const Policy& policy) {
 bool shows_no_takeover(const Observation& node, const View& view, const Policy& policy) {
     const bool is_recent = view.at <= node.asked_at + 2 * (policy.scan_period + policy.probe_timeout);
     const auto knows_recovery = [&](std::string_view message) {
-        return recovered_between(policy.members.term, members_in(message).term);
+        return recovered_between(policy.members.term, members_in(message).term) ||
+               read_word(word_in(message), {}).promoting;
     };
     return is_recent && accepts_as(Role::standby, node) && !other_system(node, cluster_system(view)) &&
            !has_session(node, std::string{recovery_session}) &&

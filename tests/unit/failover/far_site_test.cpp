@@ -37,6 +37,36 @@ TEST_F(FirstTurn, WaitsForAllWithoutPassiveMembers) {
     EXPECT_FALSE(turns());
 }
 
+using CutOffTakeover = TwoSites;
+
+TEST_F(CutOffTakeover, IsAnnouncedUntilTheActiveSiteLeadsAgain) {
+    be("e");
+    Failover failover{policy, state};
+    const auto announces = [&] {
+        failover.step({view, 0.5, NodeSeen{true}});
+        return read_word(word_in(failover.remark()), {}).promoting;
+    };
+    const auto primary = a();
+    lose_primary();
+    EXPECT_FALSE(announces());
+
+    e().sessions->emplace_back(recovery_session);
+    EXPECT_TRUE(announces());
+    e().sessions->pop_back();
+    EXPECT_TRUE(announces());
+    a() = primary;
+    EXPECT_FALSE(announces());
+}
+
+TEST_F(CutOffTakeover, LeavesItsSiteInDoubt) {
+    be("b");
+    stop(d(), Reach::silent);
+    e().asked_at = f().asked_at = view.at;
+    EXPECT_EQ(site_in_doubt(view, policy), std::nullopt);
+    publish(e(), "e", rules_of(policy) + " | promoting");
+    EXPECT_EQ(site_in_doubt(view, policy), "B");
+}
+
 using DeadLink = TwoSites;
 
 TEST_F(DeadLink, HidesNoAgentOfTheOwnSite) {
