@@ -34,25 +34,32 @@ bool sees_leader(const View& view, const Policy& policy) {
 bool shows_no_takeover(const Observation& node, const View& view, const Policy& policy) {
     const bool is_recent = view.at <= node.asked_at + 2 * (policy.scan_period + policy.probe_timeout);
     const auto knows_recovery = [&](std::string_view message) {
-        return recovered_between(policy.members.term, members_in(message).term) ||
-               read_word(word_in(message), {}).promoting;
+        return recovered_between(policy.members.term, members_in(message).term);
     };
     return is_recent && accepts_as(Role::standby, node) && !other_system(node, cluster_system(view)) &&
            !has_session(node, std::string{recovery_session}) &&
            std::ranges::none_of(status_messages(node.node, view), knows_recovery);
 }
 
-// A majority has a node in common with each takeover by half of the site or more.
+bool has_seen_recover(const Observation& node, const View& view) {
+    const auto tells = [](std::string_view message) { return read_word(word_in(message), {}).promoting; };
+    return std::ranges::any_of(status_messages(node.node, view), tells);
+}
+
+// A majority has a node in common with each takeover by half of the site or more. But after a `pgcm recover` that was
+// cut off, any node that does not answer may have been promoted.
 bool rules_out_takeover(const std::string& site, const View& view, const Policy& policy) {
     int nodes = 0, answers = 0;
+    bool needs_all = false;
     for (const auto* node : view.servers()) {
         const auto& member = *policy.find(node->node);
         if (member.site != site || member.delay > 0ms) continue;
         if (accepts_as(Role::primary, *node)) return false;
         nodes += 1;
         answers += shows_no_takeover(*node, view, policy) ? 1 : 0;
+        needs_all = needs_all || has_seen_recover(*node, view);
     }
-    return nodes == 0 || answers > nodes / 2;
+    return answers == nodes || (!needs_all && answers > nodes / 2);
 }
 
 bool is_left_behind(const Observation& node, const Observation& primary, const Policy& policy) {

@@ -58,13 +58,17 @@ TEST_F(CutOffTakeover, IsAnnouncedUntilTheActiveSiteLeadsAgain) {
     EXPECT_FALSE(announces());
 }
 
-TEST_F(CutOffTakeover, LeavesItsSiteInDoubt) {
+TEST_F(CutOffTakeover, LeavesItsSiteInDoubtUntilAllNodesAnswer) {
     be("b");
     stop(d(), Reach::silent);
     e().asked_at = f().asked_at = view.at;
     EXPECT_EQ(site_in_doubt(view, policy), std::nullopt);
     publish(e(), "e", rules_of(policy) + " | promoting");
     EXPECT_EQ(site_in_doubt(view, policy), "B");
+
+    d() = f();
+    d().node = called("d");
+    EXPECT_EQ(site_in_doubt(view, policy), std::nullopt);
 }
 
 using DeadLink = TwoSites;
