@@ -7,6 +7,7 @@
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
 #include "failover/promises.hpp"
+#include "failover/repair.hpp"
 #include "failover/service.hpp"
 #include "failover/sites.hpp"
 #include "failover/sync_names.hpp"
@@ -195,7 +196,9 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
         say_word(context);
         context.decision.says.site_is_active = knows_site_is_active(view, state, policy);
     } else if (policy.is_passive(local->node)) {
-        context.decision.says.repairing = state.operation == name_of(ActionKind::rejoin);
+        // Beside a primary, the flag would keep the site's other nodes from their turn while this one's rejoin fails.
+        context.decision.says.repairing =
+            context.serving.empty() ? is_under_repair(view, state) : state.operation == name_of(ActionKind::rejoin);
     }
     if (yields_to_recovery(context)) return std::move(context.decision);
     if (fences(context)) return std::move(context.decision);

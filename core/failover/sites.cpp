@@ -29,6 +29,13 @@ bool sees_leader(const View& view, const Policy& policy) {
     return policy.quorum == Quorum::any || lease_holder(view, policy) == serving.front()->node;
 }
 
+// Its server is down until a primary repairs it, so waiting for its answer would never end.
+bool awaits_repair(const Observation& node, const View& view) {
+    const auto messages = status_messages(node.node, view);
+    const auto tells = [](std::string_view message) { return read_word(word_in(message), {}).repairing; };
+    return node.reach == Reach::refused && !messages.empty() && std::ranges::all_of(messages, tells);
+}
+
 // `pgcm recover` opens its session before it looks for those of the lost agents. So either that command sees the
 // session of this probe, which outlasts the time for which the answer counts, or this probe shows the command.
 bool shows_no_takeover(const Observation& node, const View& view, const Policy& policy) {
@@ -36,8 +43,9 @@ bool shows_no_takeover(const Observation& node, const View& view, const Policy& 
     const auto knows_recovery = [&](std::string_view message) {
         return recovered_between(policy.members.term, members_in(message).term);
     };
-    return is_recent && accepts_as(Role::standby, node) && !other_system(node, cluster_system(view)) &&
-           !has_session(node, std::string{recovery_session}) &&
+    const bool is_free_standby = accepts_as(Role::standby, node) && !other_system(node, cluster_system(view)) &&
+                                 !has_session(node, std::string{recovery_session});
+    return is_recent && (is_free_standby || awaits_repair(node, view)) &&
            std::ranges::none_of(status_messages(node.node, view), knows_recovery);
 }
 

@@ -192,6 +192,37 @@ TEST_F(SiteInDoubt, IfAnAgentKnowsOfARecovery) {
     EXPECT_TRUE(is_in_doubt());
 }
 
+TEST_F(SiteInDoubt, UnlessAStoppedServerAwaitsItsRepair) {
+    stop(e(), Reach::refused);
+    EXPECT_TRUE(is_in_doubt()) << "its agent says nothing";
+    publish(d(), "e", rules_of(policy) + " | repairing");
+    EXPECT_FALSE(is_in_doubt());
+
+    e().reach = Reach::silent;
+    EXPECT_TRUE(is_in_doubt()) << "the message may be old";
+    e().reach = Reach::refused;
+    publish(b(), "e", rules_of(policy));
+    EXPECT_TRUE(is_in_doubt()) << "either message may be the newer one";
+    publish(b(), "e", rules_after_takeover() + " | repairing");
+    EXPECT_TRUE(is_in_doubt());
+}
+
+TEST_F(ColdStart, LearnsOfAnUnusableDirectoryOnlyWithoutAPrimary) {
+    be("e");
+    stop(e(), Reach::refused);
+    view.host->process = Process::stopped;
+    view.host->rewinding = true;
+    scan();
+    scan();
+    EXPECT_FALSE(decision.says.repairing);
+    lose_primary();
+    scan();
+    EXPECT_TRUE(decision.says.repairing);
+    view.host->rewinding = false;
+    scan();
+    EXPECT_FALSE(decision.says.repairing);
+}
+
 TEST_F(SiteInDoubt, CountsOnlyUndelayedNodes) {
     stop(e(), Reach::silent);
     policy.copies[2].delay = 1h;
