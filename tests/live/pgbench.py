@@ -60,6 +60,11 @@ class Pgbench:
         lines = [line.split() for log in self.folder.glob("log.*") for line in log.read_text().splitlines()]
         self.acknowledged = {(int(line[0]), int(line[1])) for line in lines}
         self.latencies = [(int(line[2]) - int(line[6])) / 1e6 for line in lines]
+        self.commit_times = sorted(int(line[4]) + int(line[5]) / 1e6 for line in lines)
+
+    def outage(self):
+        """The longest time between two commits."""
+        return max(later - earlier for earlier, later in zip(self.commit_times, self.commit_times[1:]))
 
     def lost(self, node):
         return self.acknowledged - set(node.sql("SELECT client, step FROM orders", 60))
