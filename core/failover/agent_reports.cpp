@@ -180,13 +180,23 @@ bool is_critical_on_primary(AlertCode code) {
     return code == AlertCode::not_serving || code == AlertCode::libraries_differ || code == AlertCode::not_routed;
 }
 
+// The values of an item that may be repeated.
+static std::vector<std::string_view> values_of(std::string_view key, std::string_view messages) {
+    std::vector<std::string_view> values;
+    for (auto value = status_value(messages, key); !value.empty(); value = status_value(messages, key)) {
+        values.push_back(value);
+        messages = {value.end(), messages.end()};
+    }
+    return values;
+}
+
 Alerts host_alerts_of(const Observation& node, const View& view) {
     const auto messages = all_messages(node, view);
     Alerts alerts;
     for (const auto severity : {Severity::warning, Severity::notice}) {
-        const auto item = fmt::format(" {}=", key_of(severity));
+        const auto reported = values_of(key_of(severity), messages);
         for (const auto code : host_alerts) {
-            if (messages.find(item + std::string{name_of(code)} + " ") == std::string::npos) continue;
+            if (std::ranges::count(reported, name_of(code)) == 0) continue;
 
             auto& alert = alerts.emplace_back(Alert{code, severity, node.node, {}});
             if (const auto text = status_value(messages, text_key(code)); !text.empty())
