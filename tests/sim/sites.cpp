@@ -113,6 +113,12 @@ void World::take_switch_step(int primary) {
             strike_order({schedule.now(), FaultKind::switchover, primary, host_named(member), 4s}, primary);
             return;
         }
+        if (kind == failover::SiteStep::Kind::activate && !failover::returning_standby(view, policy).empty()) {
+            auto& until = switch_->awaits_standby_until;
+            until = until.value_or(schedule.now() + setting.primary_start_timeout);
+            if (schedule.now() < *until) return;
+        }
+        switch_->awaits_standby_until.reset();
         std::erase(target.passive, member.str()[0]);
         if (kind == failover::SiteStep::Kind::passivate) target.passive += member.str();
         std::ranges::sort(target.passive);

@@ -251,6 +251,7 @@ class World {
         std::string site;
         bool is_given_up = false;
         Time busy_until{0};
+        std::optional<Time> awaits_standby_until{};
         std::optional<int> asked_to_lead{};
     };
     std::optional<SiteSwitch> switch_;

@@ -67,7 +67,7 @@ class PlannedTasks final : public operation::PlannedCoordinator {
 
     Detail execute(const operation::PlannedStep& step) override {
         if (step.kind == operation::PlannedStepKind::verify_site) return verify_site(step.argument);
-        if (step.kind == operation::PlannedStepKind::activate) return set_passive(step.node, false);
+        if (step.kind == operation::PlannedStepKind::activate) return activate(step.node);
         if (step.kind == operation::PlannedStepKind::passivate) return set_passive(step.node, true);
         if (config().find(step.node) == nullptr) return fail(step.node.str() + " is no longer a node of the cluster");
         wait_for_earlier_requests();
@@ -165,6 +165,14 @@ class PlannedTasks final : public operation::PlannedCoordinator {
         const auto done = change_members(config(), {.alters = {{step.node, {"maintenance=" + step.argument}}}});
         return done.map(
             [&](const CommandResult&) { return "end it with: pgcm resume " + shell_quoted(step.node.str()); });
+    }
+
+    // After a failover during the switch, the former primary is still rejoining.
+    Detail activate(const NodeName& member) {
+        cluster_.wait_until(config().policy.primary_start_timeout, [this](const View& view) {
+            return failover::returning_standby(view, config().policy).empty();
+        });
+        return set_passive(member, false);
     }
 
     Detail set_passive(const NodeName& member, bool is_passive) {

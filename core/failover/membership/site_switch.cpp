@@ -131,7 +131,8 @@ class SiteSwitchPlanner {
     std::vector<SiteStep> steps_;
 };
 
-// While an adaptive primary is alone, the first step suspends failover until a standby has caught up.
+}  // namespace
+
 std::string returning_standby(const View& view, const Policy& policy) {
     const auto serving = primaries(view, cluster_system(view));
     if (!policy.sync_adaptive || serving.size() != 1) return {};
@@ -142,8 +143,6 @@ std::string returning_standby(const View& view, const Policy& policy) {
             return node.node.str() + " does not stream yet";
     return {};
 }
-
-}  // namespace
 
 bool is_shared(const SiteMember& member, const Policy& policy) {
     return std::ranges::none_of(

@@ -17,6 +17,10 @@ bool is_shared(const SiteMember& member, const Policy& policy);
 // A witness that answers, or a node that answers and has an agent.
 bool is_up(const SiteMember& member, const View& view);
 
+// While an adaptive primary is alone, an activation suspends failover until it is complete. So a switch waits for a
+// standby whose agent runs. Returns which one does not stream yet; empty: none.
+std::string returning_standby(const View& view, const Policy& policy);
+
 // Why the site cannot become the active one; empty: it can. `accepts_losses`: although some of its members are down.
 std::string against_site_switch(const std::string& site, const View& view, const Policy& policy, bool accepts_losses);
 
