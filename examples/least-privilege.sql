@@ -1,5 +1,5 @@
 -- Makes the two roles and the database that pgcm needs, with the least privileges that are enough.
--- For psql, PostgreSQL 12 to 18. The script can be run again.
+-- For psql, PostgreSQL 12 to 19. The script can be run again.
 --
 --   psql -X -d postgres -f least-privilege.sql              -- on the primary, and on each witness, as a superuser
 --   psql -X -d postgres -c '\password pgcm' -c '\password replicator'

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/this_coro.hpp>
+#include <boost/lexical_cast/try_lexical_convert.hpp>
 #include <nlohmann/json.hpp>
 
 #include "agent/patroni_slots.hpp"
@@ -20,12 +21,20 @@ constexpr milliseconds slot_round_interval = 1s, slot_retry_interval = 10s;
 // The probes do not show the restartpoint, so a step that stops there is planned again and again.
 constexpr milliseconds restartpoint_poll_interval = 60s;
 
+// Slots are renewed without a timeout too, or one that is set later would invalidate them at the next checkpoint.
+constexpr int first_with_idle_timeout = 180000;
+constexpr milliseconds renewal_interval = 60s, renewal_interval_with_backlog = 5s;
+
 constexpr std::string_view slot_ledger_schema = "pgcm.slots/1";
 // In the order of SlotOrigin.
 constexpr std::array<std::string_view, 5> slot_origin_names{"site", "member", "original", "copy", "used"};
 
 bool is_advance(const SlotStep& step) {
     return step.kind == SlotStepKind::advance || step.kind == SlotStepKind::advance_to_restartpoint;
+}
+
+bool is_renewal(const SlotStep& step) {
+    return step.kind == SlotStepKind::renew;
 }
 
 bool is_creation(const SlotStep& step) {
@@ -50,6 +59,11 @@ std::string slot_step_sql(const SlotStep& step) {
         case SlotStepKind::drop:
         case SlotStepKind::drop_logical:
         case SlotStepKind::expire: return drop;
+        case SlotStepKind::renew:
+            return "SELECT pg_replication_slot_advance(slot_name, restart_lsn) FROM pg_replication_slots"
+                   " WHERE invalidation_reason IS NULL AND restart_lsn <= CASE WHEN pg_is_in_recovery()"
+                   " THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END AND " +
+                   idle;
         case SlotStepKind::advance:
         case SlotStepKind::advance_to_restartpoint: break;
     }
@@ -62,6 +76,7 @@ std::string slot_step_sql(const SlotStep& step) {
 std::string describe_slot_step(const SlotStep& step) {
     std::string_view verb = "drop";
     if (is_advance(step)) verb = "advance";
+    if (is_renewal(step)) verb = "renew";
     if (is_creation(step)) verb = "create";
     if (step.kind == SlotStepKind::recreate) verb = "recreate";
     return fmt::format("{} the inactive replication slot {}", verb, step.slot);
@@ -123,10 +138,22 @@ std::vector<SlotStep> SlotKeeper::take_due_steps(const View& view, SlotChanges a
     store_ledger();
     hold_back_early_steps(plan.steps, view.at);
 
+    if (is_renewal_due(view))
+        for (auto& slot : plan.held) plan.steps.push_back({SlotStepKind::renew, std::move(slot)});
+
     const bool repeats = plan.steps == executed_ && !has_failed_ && std::ranges::all_of(plan.steps, is_advance);
     if (repeats && view.at < executed_at_ + restartpoint_poll_interval) return {};
     is_executing_ = !plan.steps.empty();
     return std::move(plan.steps);
+}
+
+bool SlotKeeper::is_renewal_due(const View& view) const {
+    if (view.local_node()->server_version < first_with_idle_timeout) return false;
+
+    const auto has_backlog = [](const Observation& node) { return node.archive_stall >= slot_round_interval; };
+    auto interval = std::ranges::any_of(view.nodes, has_backlog) ? renewal_interval_with_backlog : renewal_interval;
+    if (idle_timeout_ > 0ms) interval = std::min(interval, idle_timeout_ / 3);
+    return !renewed_at_ || view.at >= *renewed_at_ + interval;
 }
 
 void SlotKeeper::hold_back_early_steps(std::vector<SlotStep>& steps, BootTime now) {
@@ -175,16 +202,26 @@ asio::awaitable<void> SlotKeeper::execute(std::vector<SlotStep> steps, postgres:
         if (!local.session().connected()) break;
     }
 
+    if (std::erase_if(steps, is_renewal) > 0 && local.session().connected()) co_await read_idle_timeout(local);
     executed_ = std::move(steps);
     executed_at_ = clock_.now();
     is_executing_ = false;
+}
+
+asio::awaitable<void> SlotKeeper::read_idle_timeout(server::ServerConnection& local) {
+    renewed_at_ = clock_.now();
+    const auto answer =
+        co_await local.ask("SELECT setting FROM pg_settings WHERE name = 'idle_replication_slot_timeout'");
+    int count = 0;
+    if (answer && boost::conversion::try_lexical_convert(answer->single().value_or(""), count))
+        idle_timeout_ = std::chrono::seconds{count};
 }
 
 void SlotKeeper::report(const SlotStep& step, const postgres::Answer<postgres::Table>& answer) {
     if (answer) {
         last_error_.erase(step.slot);
         if (!answer->rows.empty())
-            log_.say(is_advance(step) ? node::Level::debug : node::Level::info, "slots",
+            log_.say(is_advance(step) || is_renewal(step) ? node::Level::debug : node::Level::info, "slots",
                      describe_slot_step(step) + "; done");
         return;
     }

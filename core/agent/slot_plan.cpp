@@ -1,5 +1,7 @@
 #include "agent/slot_plan.hpp"
 #include "model/relay.hpp"
+#include "model/reserved_slot.hpp"
+#include "model/slot_names.hpp"
 
 #include <algorithm>
 
@@ -10,7 +12,7 @@ namespace {
 constexpr std::uint64_t slot_step_bytes = 16U << 20U;
 
 bool is_permanent_physical(const Slot& slot) {
-    return slot.physical && !slot.temporary;
+    return slot.physical && !slot.temporary && slot.name != reserved_slot;
 }
 
 bool is_invalidated(const Slot& slot) {
@@ -128,13 +130,24 @@ class SlotPlanner {
             const auto* relayed = find_physical_slot(relay_of(node), name);
             if (relayed != nullptr && (source == nullptr || !source->active)) source = relayed;
         }
-        if (source == nullptr || is_invalidated(*source)) return std::nullopt;
-        return *source;
+        const auto valid = source == nullptr || is_invalidated(*source) ? std::nullopt : std::optional{*source};
+        return name == archive_slot ? at_unarchived_wal(valid) : valid;
+    }
+
+    // The primary's slot may have been invalidated, and then created anew beyond WAL that is not archived yet.
+    std::optional<Slot> at_unarchived_wal(std::optional<Slot> source) const {
+        if (!primary_->archives || policy_.slot.empty()) return source;
+
+        const auto unarchived = primary_->unarchived.value_or(Lsn{});
+        if (!source) source = Slot{std::string{archive_slot}, true, false, unarchived, {}, {}};
+        source->restart_lsn = std::min(source->restart_lsn.value_or(unarchived), unarchived);
+        return source;
     }
 
     // What a promotion has left here that no consumer comes for.
     void maintain_on_primary(const Slot& slot) {
         const auto& history = plan_.ledger.at(slot.name);
+        if (slot.name == archive_slot) hold(slot);
         if (history.origin == SlotOrigin::member) {
             const auto member = members_.find(slot.name);
             if (member == members_.end() || is_slot_active(relay_of(*member->second), slot.name))
@@ -171,8 +184,13 @@ class SlotPlanner {
             plan_.ledger.at(slot.name).left_at.reset();
             add(SlotStepKind::recreate, slot.name);
         } else if (!cannot_advance) {
+            hold(slot);
             advance(slot, *source);
         }
+    }
+
+    void hold(const Slot& slot) {
+        if (allowed_ != SlotChanges::none && slot.restart_lsn && !is_invalidated(slot)) plan_.held.push_back(slot.name);
     }
 
     void advance(const Slot& slot, const Slot& source) {

@@ -34,6 +34,7 @@ enum class SlotStepKind {
     drop,
     drop_logical,
     expire,  // drop after a grace period: a switchover, an election and a join create slots before they use them
+    renew,   // use it without moving it, which restarts idle_replication_slot_timeout
 };
 
 struct SlotStep {
@@ -45,7 +46,8 @@ struct SlotStep {
 
 struct SlotPlan {
     std::vector<SlotStep> steps;
-    SlotLedger ledger;  // as of after the steps
+    SlotLedger ledger;              // as of after the steps
+    std::vector<std::string> held;  // slots that pgcm needs, although no consumer uses them here
 };
 
 enum class SlotChanges { none, advance, all };

@@ -25,6 +25,7 @@ enum class FindingCode {
     database_differs,
     system_differs,
     version_differs,
+    version_unknown,
     clock_skew,
     listens_locally,
     // replication

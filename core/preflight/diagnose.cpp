@@ -48,6 +48,15 @@ void check_identity(PreflightContext& context, const Observation& node, const st
                        {"expected", std::int64_t{*model->server_version / major}}});
 }
 
+void check_version(PreflightContext& context, const Observation& node) {
+    constexpr int oldest_known = 12, newest_known = 19;
+    if (!node.server_version) return;
+
+    const int major = *node.server_version / 10000;
+    if (major < oldest_known || major > newest_known)
+        context.raise(version_unknown, warning, node.node, {{"version", std::int64_t{major}}});
+}
+
 void check_clock(PreflightContext& context, const Observation& voter) {
     if (!voter.clock_skew || std::chrono::abs(*voter.clock_skew) < context.limits.clock_skew) return;
     context.raise(clock_skew, warning, voter.node, {{"skew_ms", std::int64_t{voter.clock_skew->count()}}});
@@ -111,6 +120,7 @@ void check_answers(PreflightContext& context) {
     for (const auto& node : context.view.nodes) {
         if (node.reach != Reach::accepting) continue;
         check_identity(context, node, system);
+        check_version(context, node);
         check_clock(context, node);
     }
     for (const auto& witness : context.view.witnesses)

@@ -185,6 +185,7 @@ inline const std::map<FindingCode, std::string_view> finding_conditions{
     {FindingCode::database_differs, "pgcm's database has different names on the voters"},
     {FindingCode::system_differs, "a node has another system identifier"},
     {FindingCode::version_differs, "a node runs another major version"},
+    {FindingCode::version_unknown, "pgcm does not know this major version"},
     {FindingCode::clock_skew, "a server's clock differs from this host's by {skew} or more"},
     {FindingCode::listens_locally, "listen_addresses has only loopback addresses"},
     {FindingCode::hba_refuses, "pg_hba.conf rejects another node"},

@@ -9,7 +9,7 @@ from waiting import until
 SLOT = "archive_by_pgcm"
 
 
-class Gap(Scenario):
+class LostHost(Scenario):
     def make_cluster(self):
         return ArchivingCluster(3)
 
@@ -62,6 +62,8 @@ class Gap(Scenario):
         self.assertEqual(new.value("SELECT failed_count FROM pg_stat_archiver"), 0)
         self.assertEqual(self.gap_alerts(new), [])
 
+
+class Gap(LostHost):
     def test_the_successor_archives_the_backlog(self):
         backlog = self.fall_behind()
         self.assert_complete(self.lose_primary(), backlog)

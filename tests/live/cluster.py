@@ -238,7 +238,7 @@ class Cluster:
 
     @property
     def version(self):
-        """Of the servers: 12 to 18."""
+        """Of the servers: 12 to 19."""
         return int((self["p1"].data / "PG_VERSION").read_text())
 
     def __getitem__(self, name):

@@ -47,6 +47,9 @@ SOURCES = {
     16: CONDA,
     17: Debian("trixie", (*_NEWER, "libicu76", "libxml2", "pgbackrest", "libssh2-1t64")),
     18: Debian("forky", (*_NEWER, "libicu78", "libxml2-16", "liburing2", "libnuma1")),
+    # A new version begins in experimental, which adds to sid.
+    19: Debian("sid+experimental", ("libpq5/experimental", *(name for name in _NEWER if name != "libpq5"), "libicu78",
+                                    "libxml2-16", "liburing2", "libnuma1")),
 }
 
 
@@ -84,7 +87,8 @@ def _fetch(kind, release, command, names, place):
     with tempfile.TemporaryDirectory(prefix="pgcm-apt-") as folder:
         own = Path(folder)
         this, archive = this_debian()
-        (own / "sources.list").write_text(f"{kind} [signed-by={KEYRING}] {archive} {release or this} main\n")
+        (own / "sources.list").write_text("".join(f"{kind} [signed-by={KEYRING}] {archive} {suite} main\n"
+                                                  for suite in (release or this).split("+")))
         (own / "status").touch()
         for name in ("lists/partial", "cache/archives/partial"):
             (own / name).mkdir(parents=True)

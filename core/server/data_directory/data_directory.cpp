@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "model/reserved_slot.hpp"
 #include "os/files.hpp"
 #include "os/server_processes.hpp"
 #include "os/sync.hpp"
@@ -44,6 +45,15 @@ Parameters parameters_of(const std::optional<Upstream>& upstream) {
         if (!upstream->restore_command.empty()) parameters.emplace_back("restore_command", upstream->restore_command);
     }
     return parameters;
+}
+
+// On a former primary it never advances, and hot_standby_feedback would hold back VACUUM on the new one for ever. The
+// server deletes a slot directory named *.tmp when it starts, and creates this slot again after a promotion.
+Result<void> discard_reserved_slot(const std::string& data_dir) {
+    const auto slot = fmt::format("{}/pg_replslot/{}", data_dir, reserved_slot);
+    if (major_version(data_dir).value_or(0) < first_major_with_reserved_slot || !exists(slot).value_or(false))
+        return {};
+    return rename_durably(slot, slot + ".tmp");
 }
 
 }  // namespace
@@ -120,8 +130,10 @@ Result<void> prepare_start(const ServerFiles& place) {
     if (auto prepared = prepare_runtime_files(place); !prepared) return prepared;
     if (auto made = recreate_scratch_directories(place.data_dir); !made) return made;
     remove_empty_lost_and_found(place.data_dir);
-    if (const auto standby = exists(place.data_dir + "/standby.signal"); standby && *standby)
+    if (const auto standby = exists(place.data_dir + "/standby.signal"); standby && *standby) {
         if (auto raised = set_parameters(place.data_dir, limits_to_raise(place)); !raised) return raised;
+        if (auto discarded = discard_reserved_slot(place.data_dir); !discarded) return discarded;
+    }
     return remove_files(place.data_dir, {"promote", "promote.signal", "fallback_promote"});
 }
 

@@ -86,6 +86,46 @@ class SlotPlanTest : public testing::Test {
     SlotLedger ledger;
 };
 
+TEST_F(SlotPlanTest, ignores_the_slot_that_postgresql_reserves) {
+    a().slots.push_back({"pg_conflict_detection", true, true, {}, {}, {}});
+    EXPECT_EQ(steps(), "");
+    b().slots.push_back({"pg_conflict_detection", true, false, {}, {}, {}});
+    EXPECT_EQ(steps(), "");
+    EXPECT_FALSE(ledger.contains("pg_conflict_detection"));
+}
+
+TEST_F(SlotPlanTest, keeps_unarchived_wal_whatever_becomes_of_the_slot_of_the_primary) {
+    a().archives = true;
+    a().unarchived = in_segment(4);
+    a().slots.push_back(idle_slot("archive_by_pgcm", 3));
+    ASSERT_EQ(steps(), "create archive_by_pgcm");
+    b().slots.push_back(idle_slot("archive_by_pgcm", 2));
+    EXPECT_EQ(steps(), "advance archive_by_pgcm 3");
+
+    a().slots.back().wal_status = "lost";
+    EXPECT_EQ(steps(), "advance archive_by_pgcm 4");
+    a().slots.back() = idle_slot("archive_by_pgcm", 9);
+    EXPECT_EQ(steps(), "advance archive_by_pgcm 4");
+    a().slots.pop_back();
+    a().unarchived.reset();
+    EXPECT_EQ(steps(), "");
+
+    a().archives = false;
+    EXPECT_EQ(steps(), "drop archive_by_pgcm");
+}
+
+TEST_F(SlotPlanTest, holds_its_copies_and_the_archive_slot_but_no_slot_of_a_consumer) {
+    const auto held = [&](SlotChanges allowed) { return plan_slots(view, policy, ledger, allowed).held; };
+    copy_barman(5);
+    b().slots.push_back(idle_slot("of_the_site", 5));
+    EXPECT_EQ(held(SlotChanges::advance), (std::vector<std::string>{"pgcm_a", "pgcm_c", "barman"}));
+    EXPECT_TRUE(held(SlotChanges::none).empty());
+
+    view.local = a().node;
+    a().slots = {idle_slot("pgcm_b", 5), idle_slot("barman", 5), idle_slot("archive_by_pgcm", 5)};
+    EXPECT_EQ(held(SlotChanges::all), std::vector<std::string>{"archive_by_pgcm"});
+}
+
 TEST_F(SlotPlanTest, advances_the_physical_copies_that_patroni_has_left) {
     a().slots.push_back(active_slot("barman", 9));
     b().slots.push_back(idle_slot("barman", 2));

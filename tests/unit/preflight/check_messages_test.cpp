@@ -27,6 +27,7 @@ const CheckResults all{
      Severity::critical,
      a,
      {{"version", std::int64_t{16}}, {"expected", std::int64_t{15}}}},
+    {FindingCode::version_unknown, Severity::warning, a, {{"version", std::int64_t{20}}}},
     {FindingCode::clock_skew, Severity::warning, a, {{"skew_ms", std::int64_t{-3000}}}},
     {FindingCode::listens_locally, Severity::critical, a, {{"value", ""}, {"address", "10.0.0.1"}}},
     {FindingCode::replication_refused,

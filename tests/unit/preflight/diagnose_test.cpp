@@ -28,6 +28,19 @@ TEST(Diagnose, who_answers) {
               "critical version_differs b version=16 expected=15\n");
 }
 
+TEST(Diagnose, unknown_versions) {
+    const auto is_unknown = [](int version) {
+        Healthy one;
+        for (auto& node : one.view.nodes) node.server_version = version;
+        return one.found().find("warning version_unknown a version=" + std::to_string(version / 10000)) !=
+               std::string::npos;
+    };
+    EXPECT_TRUE(is_unknown(110022));
+    EXPECT_FALSE(is_unknown(120000));
+    EXPECT_FALSE(is_unknown(190007));
+    EXPECT_TRUE(is_unknown(200000));
+}
+
 TEST(Diagnose, clocks) {
     Healthy one;
     one.node(1).clock_skew = milliseconds{-1999};

@@ -1,0 +1,71 @@
+#!/usr/bin/python3
+"""Replication slots in PostgreSQL 18 and 19; tests/live/matrix runs each class on its version."""
+import time
+
+from archive_gap_test import SLOT, LostHost
+from archiving_cluster import ArchivingCluster
+from scenario import Scenario, main
+from waiting import until
+
+RESERVED = "pg_conflict_detection"
+
+
+def slots_of(node):
+    return dict(node.sql("SELECT slot_name, invalidation_reason FROM pg_replication_slots"))
+
+
+class IdleTimeout(LostHost):
+    timeout = 6
+
+    def make_cluster(self):
+        return ArchivingCluster(3, idle_replication_slot_timeout=f"{self.timeout}s")
+
+    def test_a_stuck_archiver_loses_no_wal_at_a_failover(self):
+        backlog = self.fall_behind()
+        for _ in range(3):
+            time.sleep(self.timeout)  # the slots must stay valid although nothing happens
+            self.replay_all()
+            for node in self.cluster:
+                self.assertEqual(set(slots_of(node).values()), {None}, node.name)
+        self.assert_complete(self.lose_primary(), backlog)
+
+    def test_the_standbys_keep_the_backlog_when_the_slot_of_the_primary_is_replaced(self):
+        backlog = self.fall_behind()
+        self.primary.sql(f"SELECT pg_drop_replication_slot('{SLOT}')")
+        until("a new slot", lambda: SLOT in slots_of(self.primary))
+        for _ in range(2):
+            time.sleep(3)  # for the standbys' agents to act on it
+            self.replay_all()
+        self.assert_complete(self.lose_primary(), backlog)
+
+
+class ReservedSlot(Scenario):
+    def make_cluster(self):
+        return ArchivingCluster(3, hot_standby_feedback="on", wal_receiver_status_interval="1s")
+
+    def test_it_is_not_copied_and_holds_no_rows_after_a_switchover(self):
+        old, new, other = self.cluster.ready()
+        old.sql("CREATE SUBSCRIPTION orders CONNECTION 'dbname=postgres' PUBLICATION orders"
+                " WITH (connect = false, retain_dead_tuples = true)")
+        until("the reserved slot", lambda: RESERVED in slots_of(old))
+        old.sql("SELECT pg_create_physical_replication_slot('receiver', true)")
+        for node in (new, other):
+            until("the copy of a later slot", lambda: "receiver" in slots_of(node))
+            self.assertNotIn(RESERVED, node.log())
+
+        self.cluster.pgcm(new, "switchover", "--to", new.name, "--yes").expect(0)
+        self.assertIs(self.cluster.replicating(), new)
+        until("the new primary has its own", lambda: RESERVED in slots_of(new))
+        new.sql("ALTER SUBSCRIPTION orders SET (slot_name = NONE)")
+        new.sql("DROP SUBSCRIPTION orders")
+        latest = new.value("SELECT pg_current_xact_id()::xid")
+        until("no standby holds back VACUUM", lambda: not new.sql(
+            f"SELECT slot_name FROM pg_replication_slots WHERE age(xmin) >= age('{latest}'::xid)"))
+        self.assertNotIn(RESERVED, slots_of(old))
+        for node in self.cluster:
+            self.assertNotIn(RESERVED, node.log())
+        self.cluster.healthy()
+
+
+if __name__ == "__main__":
+    main()
