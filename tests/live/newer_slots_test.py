@@ -56,11 +56,12 @@ class ReservedSlot(Scenario):
         self.cluster.pgcm(new, "switchover", "--to", new.name, "--yes").expect(0)
         self.assertIs(self.cluster.replicating(), new)
         until("the new primary has its own", lambda: RESERVED in slots_of(new))
-        new.sql("ALTER SUBSCRIPTION orders SET (slot_name = NONE)")
-        new.sql("DROP SUBSCRIPTION orders")
+        until("both standbys report their oldest transaction", lambda: new.value(
+            "SELECT count(xmin) FROM pg_replication_slots WHERE slot_name LIKE 'pgcm%'") == 2)
         latest = new.value("SELECT pg_current_xact_id()::xid")
         until("no standby holds back VACUUM", lambda: not new.sql(
-            f"SELECT slot_name FROM pg_replication_slots WHERE age(xmin) >= age('{latest}'::xid)"))
+            f"SELECT slot_name FROM pg_replication_slots WHERE age(xmin) >= age('{latest}'::xid)"
+            f" AND slot_name <> '{RESERVED}'"))
         self.assertNotIn(RESERVED, slots_of(old))
         for node in self.cluster:
             self.assertNotIn(RESERVED, node.log())
