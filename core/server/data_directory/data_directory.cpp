@@ -53,7 +53,7 @@ Result<void> discard_reserved_slot(const std::string& data_dir) {
     const auto slot = fmt::format("{}/pg_replslot/{}", data_dir, reserved_slot);
     if (major_version(data_dir).value_or(0) < first_major_with_reserved_slot || !exists(slot).value_or(false))
         return {};
-    return rename_durably(slot, slot + ".tmp");
+    return rename_unsynced(slot, slot + ".tmp");  // after a power loss the next start repeats it
 }
 
 }  // namespace
@@ -140,6 +140,7 @@ Result<void> prepare_start(const ServerFiles& place) {
 Result<void> prepare_return(const ServerFiles& place, const Upstream& upstream) {
     if (auto idle = refuse_if_running(place); !idle) return idle;
     if (auto cleared = clear_recovery_targets(place); !cleared) return cleared;
+    if (auto discarded = discard_reserved_slot(place.data_dir); !discarded) return discarded;
     return prepare_standby(place.data_dir, upstream);
 }
 
