@@ -1,4 +1,5 @@
 #pragma once
+// The replication slot that belongs to PostgreSQL itself.
 #include <string_view>
 
 namespace pgcm {

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Replication slots in PostgreSQL 18 and 19; tests/live/matrix runs each class on its version."""
+"""Slots that PostgreSQL invalidates or reserves. IdleTimeout needs 18 and ReservedSlot 19: see tests/live/matrix."""
 import time
 
 from archive_gap_test import SLOT, LostHost
@@ -29,6 +29,8 @@ class IdleTimeout(LostHost):
                 self.assertEqual(set(slots_of(node).values()), {None}, node.name)
         self.assert_complete(self.lose_primary(), backlog)
 
+
+class ReplacedSlot(LostHost):
     def test_the_standbys_keep_the_backlog_when_the_slot_of_the_primary_is_replaced(self):
         backlog = self.fall_behind()
         self.primary.sql(f"SELECT pg_drop_replication_slot('{SLOT}')")
