@@ -34,7 +34,7 @@ class ReplacedSlot(LostHost):
     def test_the_standbys_keep_the_backlog_when_the_slot_of_the_primary_is_replaced(self):
         backlog = self.fall_behind()
         self.primary.sql(f"SELECT pg_drop_replication_slot('{SLOT}')")
-        until("a new slot", lambda: SLOT in slots_of(self.primary))
+        until("a new slot", lambda: (SLOT,) in self.primary.sql("SELECT slot_name FROM pg_replication_slots"))
         for _ in range(2):
             time.sleep(3)  # for the standbys' agents to act on it
             self.replay_all()
