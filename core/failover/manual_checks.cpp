@@ -256,8 +256,10 @@ Reasons against_follow(const View& view, const State& state, const Policy& polic
 }
 
 Reasons against_demotion(const View& view, const State& state, const Policy& policy, const NodeName& to) {
-    if (auto pause = paused(view, state)) return {std::move(*pause)};
+    // A pause cannot be ended while there are two primaries.
     const auto* local = view.local_node();
+    const bool ends_conflict = local != nullptr && accepts_as(Role::primary, *local) && to != local->node;
+    if (auto pause = paused(view, state); pause && !ends_conflict) return {std::move(*pause)};
     if (local == nullptr) return {{Rule::no_local_node, {}, {}}};
     if (to == local->node) return {{Rule::primary_healthy, local->node, {}}};
     return against_upstream(view, state, policy, to);

@@ -104,7 +104,7 @@ Result<void> check_no_rebuild(const View& view) {
 
 tl::unexpected<Error> other_operation(const std::string& title, const std::string& by) {
     return fail(ErrorCode::busy, fmt::format("another operation is planned or in progress: {}, by {}", title, by),
-                "pgcm operation --wait; any but an upgrade can be cancelled with --cancel");
+                "pgcm operation --wait; any but an upgrade or a restore can be cancelled with --cancel");
 }
 
 }  // namespace pgcm::operation

@@ -145,6 +145,17 @@ class Commands(Scenario):
                 self.assertEqual(demoted["steps"][-1]["state"], "done")
                 self.assertIs(self.cluster.healthy(), standby)
 
+    def test_second_primary_in_a_pause_is_demoted(self):
+        second = self.standbys[0]
+        self.pgcm(self.primary, "pause").expect(0)
+        until("the pause arrives", lambda: second.value(
+            "SELECT count(*) FROM pg_db_role_setting WHERE setconfig::text LIKE '%pgcm.pause=%'"))
+        second.sql("SELECT pg_promote()", 60)
+        self.assertIn("pgcm demote", self.pgcm(second, "resume").expect(5).err)
+        self.pgcm(second, "demote", "--yes").expect(0)
+        self.pgcm(second, "resume").expect(0)
+        self.assertIs(self.cluster.healthy(), self.primary)
+
     def test_demote_refusals(self):
         self.assertIn("is the only primary", self.pgcm(self.primary, "demote", "--yes").expect(5).err)
         self.assertIn("nobody", self.pgcm(self.primary, "demote", "--yes", "--to", "nobody").expect(2).err)

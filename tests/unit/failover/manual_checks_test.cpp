@@ -54,6 +54,26 @@ TEST(ManualChecks, nobody_is_made_a_standby_of_a_primary_older_than_the_last_one
     }
 }
 
+TEST(ManualChecks, only_a_second_primary_is_demoted_in_a_pause) {
+    auto view = seen("b");
+    for (auto& node : view.nodes) node.pause = Pause{"admin", "", view.taken_at, std::nullopt};
+    const auto rules_against = [&](const char* to) {
+        std::vector<Rule> rules;
+        for (const auto& reason : against_demotion(view, {}, three(Quorum::majority), called(to)))
+            rules.push_back(reason.rule);
+        return rules;
+    };
+    EXPECT_EQ(rules_against("b"), std::vector{Rule::paused}) << "a standby";
+
+    view.nodes[0].role = Role::primary;
+    EXPECT_TRUE(rules_against("b").empty());
+    EXPECT_EQ(rules_against("a"), std::vector{Rule::paused});
+    EXPECT_EQ(rules_against("c"), std::vector{Rule::not_primary});
+
+    view.local.reset();
+    EXPECT_FALSE(rules_against("b").empty());
+}
+
 // Votes that the node took from nobody's hand count only after a time, in which the last holder gives up.
 TEST(ManualChecks, a_lease_was_given_only_where_a_majority_of_votes_counted_at_once) {
     const auto locked = BootTime{10s};
