@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A pooler that both sites share, and a virtual IP address for each, in a switch and a takeover. Needs root."""
 import time
+from unittest import mock
 
 from network import SUBNET
 from pgbench import Pgbench
@@ -29,10 +30,27 @@ class Routes(OnTwoSites):
         until(lambda: f"the virtual IP addresses: {holders()}",
               lambda: holders() == {(address, node.name) for address, node in expected.items()})
 
+    def assert_force_refuses_unrouted_target(self, target):
+        """The switchover would refuse it, after votes have moved."""
+        self.cluster.end_agents(target)
+        without_capabilities = [word for word in self.cluster.become_owner if "-caps=" not in word]
+        with mock.patch.object(self.cluster, "become_owner", without_capabilities):
+            self.cluster.start_agents(target)
+        until("the alert", lambda: ("not_routed", target.name) in self.cluster.alerts(self.primary))
+
+        switch = ["switchover", "--site", "b", "--force", "--dry-run"]
+        self.assertIn("CAP_NET_ADMIN", self.cluster.run(self.primary, *switch, "--to", target.name, code=5).err)
+        self.cluster.run(self.primary, *switch, "--to", self.b[1].name)
+
+        self.cluster.end_agents(target)
+        self.cluster.start_agents(target)
+        self.cluster.wait_active(self.a)
+
     def test_they_follow_a_switch_and_a_takeover(self):
         pooler = self.cluster.add_pooler()
         self.cluster.run(self.primary, "config", "set", f"network.virtual_ip=a={ADDRESS_A},b={ADDRESS_B}")
         self.wait_holders({ADDRESS_A: self.cluster.wait_active(self.a)})
+        self.assert_force_refuses_unrouted_target(self.b[2])
 
         with Pgbench(self.cluster, pooler.dsn, 10, 20, self.cluster.outside) as load:
             self.cluster.run(self.primary, "switchover", "--site", "b", "--yes")

@@ -115,7 +115,10 @@ class InterruptedSwitch(OnTwoSites):
 class SwitchWithLosses(OnTwoSites):
     def test_site_that_is_left_has_a_dead_node(self):
         with self.application():
+            self.cluster.run(self.a[0], "switchover", "--site", "b", "--at", "20s", "--yes")
             self.cluster.power_off(self.b[2])
+            self.assertIn("p6 is down", self.cluster.run(self.a[0], "operation", "--wait", code=5).err)
+            self.assertIs(self.cluster.primary(), self.primary)
             self.assertIn("p6 is down", self.cluster.run(self.a[0], "switchover", "--site", "b", "--yes", code=5).err)
             self.cluster.power_on(self.b[2])
             self.cluster.wait_active(self.a)

@@ -99,13 +99,19 @@ Result<std::vector<NodeName>> standbys_to_restart(const View& view, const Policy
 
 // What would make the switchover fail, or leave clients without a server, after votes have moved already.
 std::string against_nodes_of(const std::string& site, const Observation& primary, const View& view,
-                             const config::Config& config) {
+                             const config::Config& config, const std::optional<NodeName>& only) {
     for (const auto& node : config.nodes) {
-        if (node.site != site || !node.needs_routes() || node.name == primary.node) continue;
+        if (node.site != site || !node.needs_routes() || node.name != only.value_or(node.name)) continue;
         if (failover::needs_forced_switchover(*view.find(node.name), primary, view))
             return output::words(failover::defect_of(node.name, view));
     }
     return {};
+}
+
+// Empty if the steps do not move the primary.
+std::optional<NodeName> target_of(const std::vector<operation::PlannedStep>& steps) {
+    const auto step = std::ranges::find(steps, operation::PlannedStepKind::switchover, &operation::PlannedStep::kind);
+    return step != steps.end() ? std::optional{NodeName::make(step->argument).value()} : std::nullopt;
 }
 
 }  // namespace
@@ -160,6 +166,29 @@ Result<operation::PlannedOperation> plan_scheduled_switchover(operation::Blockin
     return operation;
 }
 
+Result<void> check_site_switch(operation::BlockingCluster& cluster, const operation::SiteGoal& goal,
+                               bool accepts_losses) {
+    const auto primary = cluster.primary();
+    if (!primary) return fail(primary.error());
+    const auto& view = cluster.view();
+    const auto& config = cluster.config();
+    if (config.find(*primary)->site == goal.site) return {};
+
+    const auto target = target_of(operation::site_switch_steps(goal, *primary, view, config.policy));
+    auto obstacle = failover::against_site_switch(goal.site, view, config.policy, accepts_losses);
+    if (obstacle.empty() && !target) obstacle = "too few of its promotable nodes are up";
+    if (obstacle.empty() && goal.primary && target != goal.primary)
+        obstacle = goal.primary->str() + " is down, or may not be promoted";
+
+    // The switchover itself is never forced.
+    const auto only = accepts_losses ? target : std::nullopt;
+    if (obstacle.empty()) obstacle = against_nodes_of(goal.site, *view.find(*primary), view, config, only);
+    if (obstacle.empty()) return check_poolers(cluster);
+    return fail(ErrorCode::refused, fmt::format("cannot switch over to site {}: {}", goal.site, obstacle),
+                "see `pgcm status`; --force accepts a site with a majority up; if the active site is lost, run "
+                "`pgcm recover`");
+}
+
 Result<operation::PlannedOperation> plan_site_switch(operation::BlockingCluster& cluster,
                                                      const operation::SiteGoal& goal, bool accepts_losses) {
     const auto primary = primary_that_can_operate(cluster);
@@ -177,22 +206,12 @@ Result<operation::PlannedOperation> plan_site_switch(operation::BlockingCluster&
                     "to change the primary within it: pgcm switchover --to NODE");
     if (!moves_primary) return operation;
 
-    auto obstacle = failover::against_site_switch(goal.site, view, policy, accepts_losses);
-    if (obstacle.empty() && !accepts_losses) obstacle = against_nodes_of(goal.site, *view.find(*primary), view, config);
-    if (obstacle.empty() && operation.steps.empty()) obstacle = "too few of its promotable nodes are up";
-    const auto switchover =
-        std::ranges::find(operation.steps, operation::PlannedStepKind::switchover, &operation::PlannedStep::kind);
-    if (obstacle.empty() && goal.primary && switchover->argument != goal.primary->str())
-        obstacle = goal.primary->str() + " is down, or may not be promoted";
-    if (!obstacle.empty())
-        return fail(ErrorCode::refused, fmt::format("cannot switch over to site {}: {}", goal.site, obstacle),
-                    "see `pgcm status`; --force accepts a site with a majority up; if the active site is lost, run "
-                    "`pgcm recover`");
-    if (auto usable = check_poolers(cluster); !usable) return fail(usable.error());
-
-    *switchover = switchover_step(cluster, *primary, NodeName::make(switchover->argument).value());
-    if (const auto lost = failover::assess_logical_slots(view, NodeName::make(switchover->argument).value()))
-        switchover->what += "; " + output::words(*lost);
+    if (auto possible = check_site_switch(cluster, goal, accepts_losses); !possible) return fail(possible.error());
+    const auto target = target_of(operation.steps).value();
+    auto& switchover =
+        *std::ranges::find(operation.steps, operation::PlannedStepKind::switchover, &operation::PlannedStep::kind);
+    switchover = switchover_step(cluster, *primary, target);
+    if (const auto lost = failover::assess_logical_slots(view, target)) switchover.what += "; " + output::words(*lost);
     return operation;
 }
 

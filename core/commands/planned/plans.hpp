@@ -9,7 +9,9 @@ namespace pgcm::commands {
 Result<operation::PlannedOperation> plan_rolling_restart(operation::BlockingCluster& cluster, bool only_pending);
 Result<operation::PlannedOperation> plan_scheduled_switchover(operation::BlockingCluster& cluster,
                                                               const std::optional<NodeName>& to, WallTime at);
-// `accepts_losses`: although some members of that site are down, or clients would not reach them.
+// By the cluster's last view. `accepts_losses`: although members other than the new primary are down or have defects.
+Result<void> check_site_switch(operation::BlockingCluster& cluster, const operation::SiteGoal& goal,
+                               bool accepts_losses);
 Result<operation::PlannedOperation> plan_site_switch(operation::BlockingCluster& cluster,
                                                      const operation::SiteGoal& goal, bool accepts_losses);
 Result<operation::PlannedOperation> plan_maintenance(operation::BlockingCluster& cluster, const NodeName& node,

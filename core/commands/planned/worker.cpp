@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "commands/planned/plans.hpp"
 #include "commands/restart.hpp"
 #include "config/load.hpp"
 #include "failover/manual_checks.hpp"
@@ -67,6 +68,9 @@ class PlannedTasks final : public operation::PlannedCoordinator {
 
     Detail execute(const operation::PlannedStep& step) override {
         if (step.kind == operation::PlannedStepKind::verify_site) return verify_site(step.argument);
+        if (begins_scheduled_site_switch(step))
+            if (auto possible = check_site_switch(servers_, *operation_.goal, false); !possible)
+                return fail(possible.error());
         if (step.kind == operation::PlannedStepKind::activate) return activate(step.node);
         if (step.kind == operation::PlannedStepKind::passivate) return set_passive(step.node, true);
         if (config().find(step.node) == nullptr) return fail(step.node.str() + " is no longer a node of the cluster");
@@ -78,6 +82,12 @@ class PlannedTasks final : public operation::PlannedCoordinator {
         if (step.kind == operation::PlannedStepKind::switchover) return switch_over_from(step, *primary);
         if (step.kind == operation::PlannedStepKind::maintenance) return begin_maintenance(step);
         return fail(fmt::format("the step {} does not belong to this operation", name_of(step.kind)));
+    }
+
+    // The command's checks may be hours old.
+    bool begins_scheduled_site_switch(const operation::PlannedStep& step) const {
+        const bool is_first = &step == &operation_.steps.front() && !is_repeated_;
+        return is_first && operation_.not_before && operation_.goal && !operation_.goal->is_given_up;
     }
 
     // A worker that died may have left a request that an agent is carrying out.
