@@ -160,8 +160,7 @@ class OnTwoSites(Scenario):
 
     def begin_switch(self, site, node):
         """The command is killed, as by a lost terminal. The agents go on."""
-        command = node.launch(node.pgcm(PGCM, "switchover", "--site", site, "--yes"), stdout=subprocess.DEVNULL,
-                              stderr=subprocess.DEVNULL)
+        command = node.launch(node.pgcm(PGCM, "switchover", "--site", site, "--yes"), stdout=subprocess.DEVNULL)
         try:
             self.wait_step(node, "activate")
         finally:
