@@ -26,6 +26,8 @@ def estimate(entry: Entry) -> tuple[float, float]:
     """The wall and CPU seconds of an entry that has never passed."""
     if "hosts" in entry.values("needs"):
         return 300, 240
+    if entry.group == "sites":
+        return 400, 320  # six nodes, and a link that is emulated in user space
     return (120, 70) if "cluster" in entry.labels else (30, 30 * entry.cores)
 
 
