@@ -242,8 +242,12 @@ Observer::Observer(asio::any_io_executor executor, const config::Config& config,
 
 asio::awaitable<void> Observer::look(bool with_inventory) {
     const auto began = clock_.now();
+    const auto before = prober_.nodes(config_.local);
+    const bool logs_in = std::ranges::count(before, Reach::unknown, &Observation::reach) == std::ssize(before);
     co_await prober_.look_once(with_inventory);
-    co_await confirm(with_inventory, began + 1s, clock_.now() - began);
+
+    // Across a slow link the login can use up the first probe. The next one continues it.
+    co_await confirm(with_inventory, (logs_in ? clock_.now() : began) + 1s, clock_.now() - began);
 }
 
 asio::awaitable<void> Observer::confirm(bool with_inventory, BootTime until, nanoseconds first_probe) {

@@ -84,7 +84,7 @@ class Observer {
     // The latest looks as one view. It has no lease, which only the agent knows; and for an agent no operation, for
     // that is read from the disk.
     View view(std::optional<LocalHost> host = {}) const;
-    // For a command: all nodes once, and again while one is late, up to a second in all. Agents may have shorter
+    // For a command: all nodes once, and again for about a second while one is late. Agents may have shorter
     // deadlines, but a person who gets the answer "there is no primary" from a busy server is misled.
     asio::awaitable<void> look(bool with_inventory);
     // The part of look() that follows the first probe, which took `first_probe`. It also waits for an agent that may be

@@ -7,7 +7,7 @@ import subprocess
 from cluster import PGCM
 from processes import run
 from scenario import Scenario, main
-from waiting import until
+from waiting import Session, until
 from writer import Writer
 
 
@@ -155,6 +155,17 @@ class Commands(Scenario):
         self.pgcm(second, "demote", "--yes").expect(0)
         self.pgcm(second, "resume").expect(0)
         self.assertIs(self.cluster.healthy(), self.primary)
+
+    def test_slow_login_is_no_missing_primary(self):
+        with Session(self.primary.superuser) as session:
+            session.run("ALTER SYSTEM SET pre_auth_delay = 1", 10)
+            session.run("SELECT pg_reload_conf()", 10)
+            try:
+                until("the reload", lambda: session.run("SHOW pre_auth_delay", 10) == [("1s",)])
+                self.pgcm(self.standbys[0], "pause", "--dry-run").expect(0)
+            finally:
+                session.run("ALTER SYSTEM RESET pre_auth_delay", 10)
+                session.run("SELECT pg_reload_conf()", 10)
 
     def test_demote_refusals(self):
         self.assertIn("is the only primary", self.pgcm(self.primary, "demote", "--yes").expect(5).err)
