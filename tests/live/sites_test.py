@@ -119,12 +119,14 @@ class SwitchWithLosses(OnTwoSites):
             self.cluster.power_off(self.b[2])
             self.assertIn("p6 is down", self.cluster.run(self.a[0], "operation", "--wait", code=5).err)
             self.assertIs(self.cluster.primary(), self.primary)
-            self.assertIn("p6 is down", self.cluster.run(self.a[0], "switchover", "--site", "b", "--yes", code=5).err)
+            switch = ["switchover", "--site", "b", "--yes"]
+            self.assertRegex(self.cluster.run(self.a[0], *switch, code=5).err, "(?s)p6 is down.*--force")
+            self.assertNotIn("--force", self.cluster.run(self.a[0], *switch, "--to", "p6", code=5).err)
             self.cluster.power_on(self.b[2])
             self.cluster.wait_active(self.a)
 
             self.cluster.power_off(self.a[1])
-            self.cluster.run(self.a[0], "switchover", "--site", "b", "--yes")
+            self.cluster.run(self.a[0], *switch)
             self.cluster.power_on(self.a[1])
             self.cluster.wait_active(self.b)
 

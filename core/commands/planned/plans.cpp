@@ -114,6 +114,20 @@ std::optional<NodeName> target_of(const std::vector<operation::PlannedStep>& ste
     return step != steps.end() ? std::optional{NodeName::make(step->argument).value()} : std::nullopt;
 }
 
+// Why the primary cannot move to that site; empty if it can.
+std::string obstacle_to_site(const operation::SiteGoal& goal, const NodeName& primary, const View& view,
+                             const config::Config& config, bool accepts_losses) {
+    if (auto why = failover::against_site_switch(goal.site, view, config.policy, accepts_losses); !why.empty())
+        return why;
+
+    const auto target = target_of(operation::site_switch_steps(goal, primary, view, config.policy));
+    if (!target) return "too few of its promotable nodes are up";
+    if (goal.primary && target != goal.primary) return goal.primary->str() + " is down, or may not be promoted";
+
+    // The switchover itself is never forced.
+    return against_nodes_of(goal.site, *view.find(primary), view, config, accepts_losses ? target : std::nullopt);
+}
+
 }  // namespace
 
 Result<operation::PlannedOperation> plan_rolling_restart(operation::BlockingCluster& cluster, bool only_pending) {
@@ -174,19 +188,13 @@ Result<void> check_site_switch(operation::BlockingCluster& cluster, const operat
     const auto& config = cluster.config();
     if (config.find(*primary)->site == goal.site) return {};
 
-    const auto target = target_of(operation::site_switch_steps(goal, *primary, view, config.policy));
-    auto obstacle = failover::against_site_switch(goal.site, view, config.policy, accepts_losses);
-    if (obstacle.empty() && !target) obstacle = "too few of its promotable nodes are up";
-    if (obstacle.empty() && goal.primary && target != goal.primary)
-        obstacle = goal.primary->str() + " is down, or may not be promoted";
-
-    // The switchover itself is never forced.
-    const auto only = accepts_losses ? target : std::nullopt;
-    if (obstacle.empty()) obstacle = against_nodes_of(goal.site, *view.find(*primary), view, config, only);
+    const auto obstacle = obstacle_to_site(goal, *primary, view, config, accepts_losses);
     if (obstacle.empty()) return check_poolers(cluster);
+
+    std::string hint = "see `pgcm status`; ";
+    if (obstacle_to_site(goal, *primary, view, config, true).empty()) hint += "to switch now anyway, use --force; ";
     return fail(ErrorCode::refused, fmt::format("cannot switch over to site {}: {}", goal.site, obstacle),
-                "see `pgcm status`; --force accepts a site with a majority up; if the active site is lost, run "
-                "`pgcm recover`");
+                hint + "if the active site is lost, run `pgcm recover`");
 }
 
 Result<operation::PlannedOperation> plan_site_switch(operation::BlockingCluster& cluster,
