@@ -70,7 +70,7 @@ def main():
         result = try_case(case, site)
     finally:
         site.ending.set()
-        if result.get("outcome", "FAILED") == "FAILED":
+        if result.get("outcome") != "held":
             say("the clients' errors:", *{error[1:] for error in site.application.errors})
             keep_logs(site.cluster.base)
     print(json.dumps(result))
