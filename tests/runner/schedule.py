@@ -34,6 +34,8 @@ def estimate(entry: Entry) -> tuple[float, float]:
 def properties(entry: Entry, wall: float, cpu: float) -> dict[str, object]:
     load = cpu / max(wall, 0.1)
     cores = min(load / UTILIZATION, math.ceil(load))  # one busy thread has no bursts
+    if "sites" in entry.labels:
+        cores = max(cores, 1)  # six agents reconnect at each change of the membership, which no average shows
     slots, cost, locks = min(max(FEWEST_SLOTS, round(cores * SLOTS_PER_CORE)), SLOTS), 2 + wall, list(entry.locks)
     if "quiet" in entry.labels:
         slots, cost = SLOTS, 1.5

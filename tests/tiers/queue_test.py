@@ -19,7 +19,7 @@ from entries import LIVE, SOURCE, Entry, live_classes, machine_has, registered  
 from junit import write_junit  # noqa: E402
 from report import report  # noqa: E402
 from results import Results  # noqa: E402
-from schedule import run_queue  # noqa: E402
+from schedule import SLOTS_PER_CORE, properties, run_queue  # noqa: E402
 
 
 class Queue(unittest.TestCase):
@@ -154,6 +154,10 @@ class Queue(unittest.TestCase):
                        for name in walls))
         self.assertEqual(self.trace(), ["long", "end", "short", "end", "alone", "end"])
         self.assertNotEqual(Results(self.source).times()["long"][0], walls["long"])
+
+    def test_two_sites_get_a_core_whatever_their_average(self):
+        entry = Entry("switch", ["true"], ["sites"])
+        self.assertEqual(properties(entry, wall=300, cpu=150)["PROCESSORS"], SLOTS_PER_CORE)
 
     def test_only_an_idle_entry_runs_beside_a_quiet_one(self):
         (self.source / "tests/times.txt").write_text("quiet 90 1\nwaiting 10 0.1\n")
