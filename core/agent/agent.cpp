@@ -13,7 +13,6 @@
 #include "failover/membership/change_checks.hpp"
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
-#include "failover/membership/reload_order.hpp"
 #include "failover/service.hpp"
 #include "failover/switchover_cascade.hpp"
 #include "failover/sync_record.hpp"
@@ -293,11 +292,6 @@ void Agent::look_for_members(const View& view) {
     const bool restores = newest == nullptr && host_checks_ && host_checks_->has_lost_members();
     if (restores) newest = view.local_node();
     if (newest == nullptr || options_.dry_run || !around_.take_members) return;
-    if (!restores && options_.acts) {
-        if (!newer_members_since_) newer_members_since_ = view.at;
-        if (failover::awaits_primary_reload(newest->members, *newer_members_since_, view, config_.policy)) return;
-    }
-
     const milliseconds interval = restores ? 1min : 2 * config_.policy.probe_timeout;
     if (members_asked_at_ && view.at < *members_asked_at_ + interval) return;
     members_asked_at_ = view.at;

@@ -178,7 +178,6 @@ class Agent {
     bool resume_marker_failed_ = false;
     bool stopping_ = false;
     bool stop_when_idle_ = false;
-    std::optional<BootTime> newer_members_since_;              // when a server first showed a newer membership
     std::optional<BootTime> members_asked_at_;                 // of the server that knows a newer list
     failover::LeaseRecord initial_lease_ = around_.inherited;  // under failover.quorum = "any"
     bool ticked_ = false;                                      // it has lived for a scan_period

@@ -5,7 +5,6 @@
 #include "failover/decide.hpp"
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
-#include "failover/membership/reload_order.hpp"
 #include "failover/update_state.hpp"
 #include "observe.hpp"
 #include "output/document.hpp"
@@ -146,7 +145,6 @@ void Agent::start() {
     deferred_.clear();
     members_ = disk.members;
     reads_members_ = false;
-    newer_members_since_.reset();
     auto policy = policy_of(world_.setting, node_, members_);
     voters_.clear();
     for (const auto& voter : policy.voter_names()) voters_.push_back(number_of(voter));
@@ -307,11 +305,7 @@ void Agent::tell(const failover::Turn& turn) {
 void Agent::look_for_members(const View& seen) {
     const auto* newest = failover::recovery_after(members_.edition, seen);
     if (newest == nullptr) newest = failover::newest_list(seen, failover_->policy());
-    if (newest == nullptr) return;
-    if (!newer_members_since_) newer_members_since_ = seen.at;
-    if (failover::awaits_primary_reload(newest->members, *newer_members_since_, seen, failover_->policy())) return;
-
-    if (std::exchange(reads_members_, true)) return;
+    if (newest == nullptr || std::exchange(reads_members_, true)) return;
     const auto told = std::make_shared<Members>();
     call(
         number_of(newest->node),

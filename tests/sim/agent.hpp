@@ -169,7 +169,6 @@ class Agent {
     failover::LeaseRecord initial_lease_;
     std::vector<int> voters_;  // as Failover counts them
     bool reads_members_ = false;
-    std::optional<BootTime> newer_members_since_;
     bool looking_at_host_ = false;
     std::vector<int> sessions_;
     std::map<int, std::shared_ptr<failover::EtcdVote>> etcd_votes_;  // by host
