@@ -12,7 +12,6 @@
 #include "failover/manual_checks.hpp"
 #include "failover/membership/change_checks.hpp"
 #include "failover/membership/members.hpp"
-#include "failover/membership/recovery.hpp"
 #include "failover/service.hpp"
 #include "failover/switchover_cascade.hpp"
 #include "failover/sync_record.hpp"
@@ -20,9 +19,6 @@
 #include "node/child_call.hpp"
 #include "os/files.hpp"
 #include "os/service_manager.hpp"
-#include "postgres/protocol.hpp"
-#include "postgres/role_settings.hpp"
-#include "server/server_connection.hpp"
 
 namespace pgcm::agent {
 namespace {
@@ -151,6 +147,7 @@ std::string Agent::status_message() const {
             message = with_backup_window(std::move(message), *window);
         if (host_checks_ && host_checks_->has_unsynced_files())
             message = failover::with_unsynced_files(std::move(message));
+        if (is_busy_primary()) message = failover::with_busy_agent(std::move(message));
         message = failover::with_failed_logins(std::move(message), *last_view_, login_check_.rejecting());
         message = failover::with_slow_answers(std::move(message), observer_.prober().added_patience());
         message = with_hba_rejections(std::move(message), *last_view_);
@@ -283,53 +280,6 @@ bool Agent::awaits_lease_after_reload(const View& view) const {
     if (!lease || lease->valid_until || lease->slept || lease->higher_term != 0) return false;
     const auto before = around_.publisher.read();
     return http::LocalStatus{before.get(), view.at}.leads() && accepts_as(Role::primary, *view.local_node());
-}
-
-// Asked again after a while, where it brought nothing.
-void Agent::look_for_members(const View& view) {
-    const auto* newest = failover::recovery_after(config_.policy.members, view);
-    if (newest == nullptr) newest = failover::newest_list(view, config_.policy);
-    const bool restores = newest == nullptr && host_checks_ && host_checks_->has_lost_members();
-    if (restores) newest = view.local_node();
-    if (newest == nullptr || options_.dry_run || !around_.take_members) return;
-    const milliseconds interval = restores ? 1min : 2 * config_.policy.probe_timeout;
-    if (members_asked_at_ && view.at < *members_asked_at_ + interval) return;
-    members_asked_at_ = view.at;
-    asio::co_spawn(io_, read_members(newest->node), rethrow);
-}
-
-asio::awaitable<void> Agent::read_members(NodeName from) {
-    postgres::Session session(io_.get_executor(), observer_.resolver());
-    const auto timeout = config_.policy.probe_timeout;
-    auto conninfo = config_.reach(*config_.find(from));
-    if (const auto opened = co_await server::log_in(session, std::move(conninfo), timeout); !opened) co_return;
-    const auto told = co_await session.query(postgres::read_setting(postgres::members_setting), timeout);
-    if (!told || told->empty() || stopping_) co_return;
-    const auto members = config::read_setting(told->back().single().value_or(""));
-    if (!members || members->edition < config_.policy.members) co_return;
-    if (members->edition > config_.policy.members || (host_checks_ && host_checks_->has_lost_members()))
-        keep_members(*members);
-}
-
-// On disk before an agent works by it: the next one must not fall back to an older list.
-void Agent::keep_members(const config::Membership& members) {
-    // That of a recovery is stored between two agents, after the server of a dropped host has stopped.
-    const bool is_recovery = failover::recovered_between(config_.policy.members.term, members.edition.term);
-    if (!options_.acts || is_recovery) return around_.take_members(members);
-    const auto done = [this, members, post = poster_.post()](Result<void> stored) {
-        post([this, members, stored = std::move(stored)] {
-            if (stopping_) return;
-            if (!stored) return around_.log.say(node::Level::error, "members", stored.error().what);
-            around_.take_members(members);
-        });
-    };
-    around_.disk.submit(
-        [directory = config_.state_dir, text = config::members_document(members, config_.cluster), done] {
-            const auto path = config::members_path(directory);
-            if (refusal(path, to_read) == std::errc::permission_denied)
-                (void)remove_file(path);  // a write keeps its mode
-            done(make_directory(directory).and_then([&] { return node::write_durably(path, text); }));
-        });
 }
 
 void Agent::schedule(std::optional<BootTime> at) {
@@ -483,10 +433,11 @@ asio::awaitable<void> Agent::complete_timer_run() {
 void Agent::stop() {
     if (stopping_) return;
     stopping_ = true;
-    if (lease_executor_) lease_executor_->stop();
+    if (lease_executor_) lease_executor_->stop(keeps_sessions_);
     if (hooks_) hooks_->stop();
     hba_updater_.stop();
     login_check_.stop();
+    service_check_.stop();
     poolers_.stop();
     if (node_checker_) node_checker_->stop();
     if (archive_tracker_) archive_tracker_->stop();
@@ -511,7 +462,7 @@ void Agent::stop_when_idle() {
 // Lives that follow each other faster would neither look at the others nor renew a lease.
 bool Agent::may_stop_when_idle() const {
     if (lease_executor_ && failover_.lease()->is_renewing(around_.clock.now())) return false;
-    return stop_when_idle_ && working_ == 0 && ticked_ && (!hooks_ || hooks_->idle());
+    return stop_when_idle_ && working_ == 0 && ticked_ && !awaits_hooks();
 }
 
 }  // namespace pgcm::agent

@@ -42,6 +42,15 @@ struct RunOptions {
     bool routes_clients() const { return for_real() || is_held; }
 };
 
+// What an agent leaves to the next one of its process after a change of the membership. On busy hosts, the logins of
+// all agents at once would take longer than the primary's lease lasts.
+struct ReloadState {
+    std::map<NodeName, monitor::DetachedProbe> probes;
+    std::map<NodeName, postgres::DetachedSession> voters;
+    std::map<NodeName, monitor::LoginHistory> logins;
+    std::deque<node::Hooks::Event> hook_events;
+};
+
 class Agent {
   public:
     // The options and all of `around` outlive it.
@@ -58,6 +67,10 @@ class Agent {
     const State& state() const { return failover_.state(); }
     // Of the lease, for the next agent of this process.
     failover::LeaseRecord record() const;
+    // Whether stop() leaves the sessions open for detach(), which is called when all coroutines have ended.
+    void keep_sessions(bool keeps) { keeps_sessions_ = keeps; }
+    std::optional<ReloadState> detach();
+    void attach(ReloadState kept);  // before watch()
 
   private:
     // Whatever happens comes by here: Failover is told, and what it wants is done, but for the action to begin.
@@ -81,7 +94,7 @@ class Agent {
     void settle_interrupted_change(const failover::Turn& turn);
     void start_backup_worker(const View& view);
     void look_for_members(const View& view);
-    asio::awaitable<void> read_members(NodeName from);
+    void take_members(const std::string& setting);
     void keep_members(const config::Membership& members);
     void check_for_proposed_witness();
     asio::awaitable<void> test_witness_login(config::Witness witness);
@@ -112,6 +125,8 @@ class Agent {
     asio::awaitable<void> tell_dry_run(std::vector<Action> actions, View view);
     asio::awaitable<void> finish(View view);
     bool may_stop_when_idle() const;
+    bool is_busy_primary() const;
+    bool awaits_hooks() const;
     void keep_slots(const View& view);
     std::optional<std::string> route_problem() const;
     Alerts own_alerts() const;
@@ -178,6 +193,8 @@ class Agent {
     bool resume_marker_failed_ = false;
     bool stopping_ = false;
     bool stop_when_idle_ = false;
+    bool keeps_sessions_ = false;
+    Edition newest_members_ = config_.policy.members;          // that it has read
     std::optional<BootTime> members_asked_at_;                 // of the server that knows a newer list
     failover::LeaseRecord initial_lease_ = around_.inherited;  // under failover.quorum = "any"
     bool ticked_ = false;                                      // it has lived for a scan_period

@@ -122,7 +122,9 @@ void Agent::begin_fence(const Action& action, failover::GuardTimes times) {
 
 void Agent::after_work() {
     if (may_stop_when_idle()) return stop();
-    if (!stopping_) host_tick_.cancel();
+    if (stopping_) return;
+    host_tick_.cancel();
+    if (options_.for_real()) observer_.prober().say(status_message());  // a hook may keep it busy
 }
 
 // A dry run tells once what it would do, until something else is decided.

@@ -53,10 +53,10 @@ Result<void> LeaseExecutor::start() {
     return {};
 }
 
-void LeaseExecutor::stop() {
+void LeaseExecutor::stop(bool keeps_sessions) {
     stopping_ = true;
     cancel_record_.emit(asio::cancellation_type::terminal);
-    voters_.stop();
+    voters_.stop(keeps_sessions);
     port_.clear();
 }
 

@@ -48,7 +48,8 @@ class LeaseExecutor {
     void carry_out(const failover::Output& output);
     // Logs in to the other voters, whose votes are needed soon.
     void warm_up(const NodeName& except);
-    void stop();
+    void stop(bool keeps_sessions);
+    VoterSessions& voters() { return voters_; }
     // The last error with the sync record.
     const std::string& record_trouble() const { return record_trouble_; }
 

@@ -208,6 +208,7 @@ class Runner {
         if (options.for_real() && !options.once) around.workers = &workers_;
         Agent agent(io, config, std::move(around), options, remembered);
         running = &agent;
+        if (reload_state_) agent.attach(*std::exchange(reload_state_, std::nullopt));
         int code = 0;
         SocketWatch signals(io.get_executor());
         if (!signals.watch(signals_.socket())) throw std::bad_alloc{};
@@ -237,6 +238,7 @@ class Runner {
         signals.close();  // what comes now is for the next agent
         if (ending_) signals_.let_end();
         io.run_for(longest_shutdown);
+        if (!ending_ && !recovered_) reload_state_ = agent.detach();
         remembered = agent.state();
         inherited_ = failover::by_new_list(agent.record(), policy, config_.policy);
         return code;
@@ -250,6 +252,7 @@ class Runner {
     // A second signal to end is obeyed at once. A SIGHUP takes none back: the system delivers two that wait in any
     // order.
     void take_signal(int signal, Agent& agent) {
+        agent.keep_sessions(false);  // new logins use new certificates and passwords
         if (signal == reload_signal && ending_) return;
         if (signal == reload_signal) return reread(agent);
         if (ending_) std::_Exit(128 + signal);
@@ -266,6 +269,7 @@ class Runner {
         if (!options_.acts) told_members_ = members;
         if (!options_.acts || members.has(*config_.local)) {
             log_.say(node::Level::info, "members", "the cluster membership has changed", edition);
+            agent.keep_sessions(true);
             return reread(agent);
         }
         log_.say(node::Level::warning, "members",
@@ -282,6 +286,7 @@ class Runner {
 
     // Leaves the server and the state directory to the process that holds the agent (node/hold_signal.hpp).
     Result<void> begin_hold() {
+        reload_state_.reset();
         await_pending_writes();
         return drop_guard().map([this] { watch_lock_.unlock(); });
     }
@@ -452,6 +457,7 @@ class Runner {
     std::vector<FileLock> data_directory_locks_;
     std::optional<Guard> guard_;
     failover::LeaseRecord inherited_;
+    std::optional<ReloadState> reload_state_;      // between two agents
     std::optional<config::Membership> recovered_;  // to store when the agent has ended
     bool suspends_ = false;                        // for `pgcm recover`, when the agent has ended
     std::string reload_error_;

@@ -229,6 +229,13 @@ asio::awaitable<postgres::Answer<void>> Voter::open(milliseconds timeout) {
     silent_.reset();
     ends_by_itself_ = false;
     promised_ = 0;
+    if (inherited_.connection && session_->attach(std::exchange(inherited_, {}), conninfo_)) {
+        // To the lease it is a new session. Should this go unanswered, the first question unlocks too.
+        std::string sql = "SELECT pg_advisory_unlock_all()";
+        const auto unlocked = co_await session_->query(std::move(sql), timeout, postgres::Delay::waits);
+        if (unlocked) co_return postgres::Answer<void>{};
+        if (unlocked.error().reach == Reach::stalled) co_return tl::unexpected(unlocked.error());
+    }
     auto opened = co_await connect(timeout);
     is_unreachable_ = !opened && opened.error().reach == Reach::silent;
     if (!opened && opened.error().reach == Reach::rejecting && std::exchange(is_spare_ready_, false)) {
@@ -241,6 +248,11 @@ asio::awaitable<postgres::Answer<void>> Voter::open(milliseconds timeout) {
         opened = co_await session_->connect(std::move(aside), timeout);
     }
     co_return opened;
+}
+
+void Voter::close() {
+    inherited_ = {};
+    session_->close();
 }
 
 // Precedes a session's first statement, so that no lock outlives this agent's silence. It is committed, because an
@@ -301,7 +313,7 @@ asio::awaitable<void> Voter::keep_spare(milliseconds timeout) {
 asio::awaitable<void> Voter::warm_up(milliseconds timeout) {
     if (const auto opened = co_await open(timeout); !opened) co_return;
     std::string sql = idle_limit_sql() + look_;
-    const auto answered = co_await session_->query(std::move(sql), timeout);
+    const auto answered = co_await session_->query(std::move(sql), timeout, postgres::Delay::waits);
     ends_by_itself_ = answered.has_value();
 }
 

@@ -59,7 +59,10 @@ class Voter : public VoterLink {
     // Logs in and loads the server's caches, so that the next question is answered sooner. Takes no lock.
     asio::awaitable<void> warm_up(milliseconds timeout) override;
     bool is_connected() const override { return session_->connected(); }
-    void close() override { session_->close(); }
+    void close() override;
+    // For the next agent of this process, which uses it in place of its first login.
+    postgres::DetachedSession detach() { return session_->detach(); }
+    void inherit(postgres::DetachedSession session) { inherited_ = std::move(session); }
     // Keeps a session for the case that the server admits no new one when the vote is needed. Runs until cancelled.
     asio::awaitable<void> keep_spare(milliseconds timeout);
 
@@ -77,6 +80,7 @@ class Voter : public VoterLink {
     VoterTerms terms_;
     std::string look_;
     std::unique_ptr<postgres::Session> session_, spare_;
+    postgres::DetachedSession inherited_;
     bool is_spare_ready_ = false;
     std::optional<SilentSession> silent_;
     bool ends_by_itself_ = false;  // idle_session_timeout is set

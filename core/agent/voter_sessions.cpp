@@ -46,7 +46,7 @@ VoterSessions::VoterSessions(asio::any_io_executor executor, const config::Confi
         connections_.push_back(std::unique_ptr<Connection>(
             new Connection{std::move(link), asio::steady_timer(executor_, asio::steady_timer::time_point::max())}));
         if (witness != config_.witnesses.end() && !looks_only)
-            connections_.back()->witness = dynamic_cast<Voter*>(connections_.back()->voter.get());
+            connections_.back()->witness = connections_.back()->server();
     }
 }
 
@@ -78,13 +78,31 @@ void VoterSessions::warm_up(std::size_t voter) {
     if (!std::exchange(connection.is_warming_up, true)) connection.news.cancel();
 }
 
-void VoterSessions::stop() {
+void VoterSessions::stop(bool keeps_sessions) {
     stopping_ = true;
     for (auto& connection : connections_) {
-        connection->voter->close();
+        if (!keeps_sessions || connection->server() == nullptr) connection->voter->close();
         connection->news.cancel();
         connection->cancel.emit(asio::cancellation_type::terminal);
         connection->cancel_spare.emit(asio::cancellation_type::terminal);
+    }
+}
+
+std::map<NodeName, postgres::DetachedSession> VoterSessions::detach() {
+    std::map<NodeName, postgres::DetachedSession> sessions;
+    const auto names = config_.policy.voter_names();
+    for (std::size_t i = 0; i < names.size(); ++i)
+        if (auto* server = connections_[i]->server()) sessions.emplace(names[i], server->detach());
+    return sessions;
+}
+
+void VoterSessions::attach(std::map<NodeName, postgres::DetachedSession> sessions) {
+    const auto names = config_.policy.voter_names();
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        auto* server = connections_[i]->server();
+        if (server == nullptr || !sessions[names[i]].connection) continue;
+        server->inherit(std::move(sessions[names[i]]));
+        warm_up(i);  // which releases the last agent's locks, and closes a session that is not needed
     }
 }
 
@@ -118,7 +136,7 @@ asio::awaitable<void> VoterSessions::hold_open(Connection& connection) {
         co_await connection.news.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
         connection.news.expires_at(asio::steady_timer::time_point::max());
     }
-    if (!connection.next) connection.voter->close();
+    if (!connection.next && !stopping_) connection.voter->close();
 }
 
 // --- proof of death

@@ -27,8 +27,11 @@ class VoterSessions {
     // Whether the node's server and its agent both refuse connections, at every address. Calls `checked` once, also
     // when nobody can tell; `asked`: the moment from which on they were asked.
     void check_death(const NodeName& node, std::function<void(BootTime asked, bool dead)> checked);
-    // Sessions are closed, and their locks free.
-    void stop();
+    // Sessions are closed, and their locks free, unless they are kept for detach().
+    void stop(bool keeps_sessions = false);
+    // For the next agent of this process: when all coroutines have ended, and before start().
+    std::map<NodeName, postgres::DetachedSession> detach();
+    void attach(std::map<NodeName, postgres::DetachedSession> sessions);
 
   private:
     struct Connection {
@@ -39,6 +42,7 @@ class VoterSessions {
         asio::cancellation_signal cancel{};
         Voter* witness = nullptr;  // the same, if it is one: there the role cannot log in as a WAL sender
         asio::cancellation_signal cancel_spare{};
+        Voter* server() const { return dynamic_cast<Voter*>(voter.get()); }  // null for etcd
     };
     asio::awaitable<void> serve(std::size_t voter);
     asio::awaitable<void> hold_open(Connection& connection);

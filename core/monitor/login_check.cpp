@@ -25,7 +25,7 @@ void LoginCheck::observe(const View& view) {
 
 bool LoginCheck::is_due(const Observation& voter, milliseconds period) {
     auto& tests = tests_[voter.node];
-    if (tests.is_running) return false;
+    if (tests.is_running || voter.reach == Reach::unknown) return false;
 
     const auto loaded = observer_.prober().configuration_time(voter.node);
     // Its probe has just logged in, or has yet to.
@@ -45,8 +45,8 @@ void LoginCheck::begin(Tests& tests, postgres::Conninfo conninfo) {
     tests.is_running = true;
     const auto ended = [this, &tests](const std::exception_ptr& /*cancelled*/, bool was_admitted) {
         tests.is_running = false;
-        tests.ended_at = clock_.now();
-        tests.failures = was_admitted ? 0 : tests.failures + 1;
+        tests.ended_at = is_stopped_ ? BootTime{} : clock_.now();  // the next agent repeats a cancelled test
+        if (!is_stopped_) tests.failures = was_admitted ? 0 : tests.failures + 1;
     };
     asio::co_spawn(executor_, log_in(std::move(conninfo)), asio::bind_cancellation_slot(tests.cancel.slot(), ended));
 }
@@ -59,7 +59,21 @@ asio::awaitable<bool> LoginCheck::log_in(postgres::Conninfo conninfo) {
     co_return opened.has_value();
 }
 
+std::map<NodeName, LoginHistory> LoginCheck::history() const {
+    return {tests_.begin(), tests_.end()};
+}
+
+void LoginCheck::continue_from(const std::map<NodeName, LoginHistory>& history) {
+    // A new voter may have been probed by the same session for long, and is tested at once.
+    const LoginHistory untested{"unknown", {}, 0};
+    for (const auto& voter : config_.policy.voter_names()) {
+        const auto known = history.find(voter);
+        static_cast<LoginHistory&>(tests_[voter]) = known != history.end() ? known->second : untested;
+    }
+}
+
 void LoginCheck::stop() {
+    is_stopped_ = true;
     for (auto& [voter, tests] : tests_)
         if (tests.is_running) tests.cancel.emit(asio::cancellation_type::terminal);
 }

@@ -6,6 +6,13 @@
 
 namespace pgcm::monitor {
 
+// Of the tests of one voter.
+struct LoginHistory {
+    std::string configuration_time;  // of the server, at the last one
+    BootTime ended_at;
+    int failures = 0;  // in a row
+};
+
 class LoginCheck {
   public:
     // The references outlive it.
@@ -18,11 +25,12 @@ class LoginCheck {
     // Those that answer the probes, but have failed two logins in a row.
     std::set<NodeName> rejecting() const;
 
+    // A probe that goes on with the session of the last agent proves no login, so that agent's tests continue.
+    std::map<NodeName, LoginHistory> history() const;
+    void continue_from(const std::map<NodeName, LoginHistory>& history);
+
   private:
-    struct Tests {
-        std::string configuration_time;  // of the server, at the last one
-        BootTime ended_at;
-        int failures = 0;  // in a row
+    struct Tests : LoginHistory {
         bool is_running = false;
         asio::cancellation_signal cancel;
     };
@@ -35,6 +43,7 @@ class LoginCheck {
     const Clock& clock_;
     Observer& observer_;
     std::map<NodeName, Tests> tests_;
+    bool is_stopped_ = false;
 };
 
 }  // namespace pgcm::monitor

@@ -453,6 +453,32 @@ asio::awaitable<std::string> NodeProbe::read_membership(milliseconds timeout) {
     co_return tables->back().single().value_or("");
 }
 
+void NodeProbe::request_membership(std::function<void(const std::string&)> read) {
+    membership_read_ = std::move(read);
+    kick();
+}
+
+asio::awaitable<void> NodeProbe::read_requested_membership() {
+    if (!membership_read_ || latest_.reach != Reach::accepting) co_return;
+    std::string sql = postgres::read_setting(postgres::members_setting);
+    const auto tables = co_await ask_between_looks(std::move(sql));
+    if (tables && !tables->empty()) std::exchange(membership_read_, nullptr)(tables->back().single().value_or(""));
+}
+
+DetachedProbe NodeProbe::detach() {
+    // A failed inventory is repeated at once, so that its error stays visible.
+    const auto due_at = inventory_problem_.empty() ? inventory_due_at_ : BootTime{};
+    return {session_.detach(), round_trip_, inventory_, due_at, known_history_};
+}
+
+void NodeProbe::attach(DetachedProbe detached) {
+    if (!session_.attach(std::move(detached.session), target_.conninfo)) return;
+    round_trip_ = detached.round_trip;
+    inventory_ = detached.inventory;
+    if (inventory_) inventory_due_at_ = detached.inventory_due_at;
+    known_history_ = std::move(detached.history);
+}
+
 void NodeProbe::kick() {
     kicked_ = true;
     tick_.cancel();
@@ -461,6 +487,7 @@ void NodeProbe::kick() {
 asio::awaitable<void> NodeProbe::watch(ScanSchedule scans, std::function<void(bool)> looked) {
     looked_ = std::move(looked);
     for (;;) {
+        co_await read_requested_membership();
         kicked_ = false;
         const auto before = latest_;
         probed_with_ = target_.remark;
@@ -541,12 +568,14 @@ asio::awaitable<void> NodeProbe::watch_inventory(milliseconds period) {
     const auto executor = co_await asio::this_coro::executor;
     asio::steady_timer pause(executor);
     for (;;) {
+        pause.expires_after(inventory_due_at_ - clock_.now());
+        co_await pause.async_wait(asio::use_awaitable);
+
         const auto give_up_at = clock_.now() + inventory_timeout;
         if (const auto opened = co_await inventory_session_.connect(target_.conninfo, left(give_up_at)); opened)
             co_await take_inventory(inventory_session_, give_up_at);
         inventory_session_.close();
-        pause.expires_after(inventory_ ? period : std::min<milliseconds>(period, inventory_retry));
-        co_await pause.async_wait(asio::use_awaitable);
+        inventory_due_at_ = clock_.now() + (inventory_ ? period : std::min<milliseconds>(period, inventory_retry));
     }
 }
 

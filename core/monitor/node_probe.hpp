@@ -47,6 +47,15 @@ class LastLooks {
     std::uint32_t looks_ = 0;
 };
 
+// A probe's session, and what it has read by further logins.
+struct DetachedProbe {
+    postgres::DetachedSession session;
+    nanoseconds round_trip{0};
+    std::optional<Inventory> inventory;
+    BootTime inventory_due_at;
+    std::optional<std::pair<Timeline, std::vector<TimelineSwitch>>> history;
+};
+
 class NodeProbe {
   public:
     NodeProbe(asio::any_io_executor executor, postgres::Resolver& resolver, const Clock& clock, Target target,
@@ -70,6 +79,11 @@ class NodeProbe {
     asio::awaitable<void> watch_history();
     // The stored membership, by the session of the last look. Not during watch(). Empty: none, or no answer.
     asio::awaitable<std::string> read_membership(milliseconds timeout);
+    // The same during watch(), which calls `read` once, as soon as the server answers.
+    void request_membership(std::function<void(const std::string&)> read);
+    // For the next agent of this process. Both only while no coroutine runs.
+    DetachedProbe detach();
+    void attach(DetachedProbe detached);
     void watch_commits(bool wanted) { watches_commits_ = wanted; }
     void kick();
     void say(std::string remark) { target_.remark = std::move(remark); }
@@ -105,6 +119,7 @@ class NodeProbe {
     asio::awaitable<postgres::Answer<std::string>> replication_command(postgres::Session& session, std::string command,
                                                                        BootTime give_up_at);
     asio::awaitable<void> listen();
+    asio::awaitable<void> read_requested_membership();
     asio::awaitable<postgres::Answer<Tables>> ask_between_looks(std::string sql);
     asio::awaitable<void> rest(ScanSchedule scans);
     asio::awaitable<void> space_notifications();
@@ -146,6 +161,7 @@ class NodeProbe {
     nanoseconds slowest_{0};         // answer, which counts for less and less
     BootTime slowest_at_;
     std::function<void(bool changed)> looked_;
+    std::function<void(const std::string&)> membership_read_;  // empty: not requested
     BootTime rejecting_since_;
     BootTime spared_until_;  // no probe begins before
     BootTime notified_at_;   // when a notification last led to a look
@@ -158,6 +174,7 @@ class NodeProbe {
 
     std::optional<Inventory> inventory_;
     std::string inventory_problem_;
+    BootTime inventory_due_at_{};
 
     // what need not be asked again
     std::optional<ServerSettings> settings_;

@@ -155,6 +155,21 @@ void Prober::stop() {
     for (const auto& signal : running_) signal->emit(asio::cancellation_type::terminal);
 }
 
+std::map<NodeName, DetachedProbe> Prober::detach() {
+    std::map<NodeName, DetachedProbe> detached;
+    for (const auto& probe : probes_) detached.emplace(probe->latest().node, probe->detach());
+    return detached;
+}
+
+void Prober::attach(std::map<NodeName, DetachedProbe> detached) {
+    for (const auto& probe : probes_) probe->attach(std::move(detached[probe->latest().node]));
+}
+
+void Prober::request_membership(const NodeName& node, const std::function<void(const std::string&)>& read) {
+    for (const auto& probe : probes_)
+        if (probe->latest().node == node) probe->request_membership(read);
+}
+
 void Prober::kick() {
     for (const auto& probe : probes_) probe->kick();
     if (etcd_) etcd_->kick();

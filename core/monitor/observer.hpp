@@ -40,7 +40,12 @@ class Prober {
     void beat(std::optional<Heartbeat> heartbeat);
     // Whether the probes find Observation::last_commit from now on.
     void watch_commits(bool wanted);
+    // Calls `read` once with the membership that this node stores. It needs no login.
+    void request_membership(const NodeName& node, const std::function<void(const std::string&)>& read);
     void stop();
+    // For the next agent of this process: when all coroutines have ended, and before start().
+    std::map<NodeName, DetachedProbe> detach();
+    void attach(std::map<NodeName, DetachedProbe> detached);
     // Every node is looked at again at once, or as soon as the look under way has ended.
     void kick();
     void kick(const NodeName& node);

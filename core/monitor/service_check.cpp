@@ -1,6 +1,7 @@
 #include "monitor/service_check.hpp"
 
 #include <algorithm>
+#include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include "failover/decide.hpp"
 #include "failover/service.hpp"
@@ -61,19 +62,25 @@ void ServiceCheck::update(View& view) {
     }
     if (is_due(view)) {
         is_running_ = true;
+        const auto ended = [this](const std::exception_ptr& bug) {
+            is_running_ = false;
+            if (bug && !is_stopped_) std::rethrow_exception(bug);
+        };
         boost::asio::co_spawn(executor_, test(local.role == Role::primary, !local.sqlstate.empty()),
-                              [this](const std::exception_ptr& bug) {
-                                  is_running_ = false;
-                                  if (bug) std::rethrow_exception(bug);
-                              });
+                              boost::asio::bind_cancellation_slot(cancel_.slot(), ended));
     }
     report(local, *view.host);
+}
+
+void ServiceCheck::stop() {
+    is_stopped_ = true;
+    if (is_running_) cancel_.emit(boost::asio::cancellation_type::terminal);
 }
 
 bool ServiceCheck::is_due(const View& view) {
     const auto& written = view.local_node()->written;
     if (const auto before = std::exchange(written_, written); before && written > before) written_at_ = view.at;
-    if (is_running_) return false;
+    if (is_running_ || is_stopped_) return false;
 
     const auto waited = view.at - tested_at_;
     if (errors_ > 0 && errors_ < errors_to_be_sure) return waited >= error_retry;

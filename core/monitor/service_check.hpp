@@ -1,6 +1,8 @@
 #pragma once
 // Open sessions go on when the postmaster hangs or the disk fails. So the agent tries its own server as a client would:
 // by a new login, and on a primary by a local commit.
+#include <boost/asio/cancellation_signal.hpp>
+
 #include "config/config.hpp"
 #include "model/view.hpp"
 #include "postgres/session.hpp"
@@ -18,6 +20,8 @@ class ServiceCheck {
     // an answer also gives the local node the SQLSTATE 08001, and a system error its own. A server that waits for its
     // clients to shut down becomes rejecting.
     void update(View& view);
+    // Cancels the test. After a reload, the next agent cannot renew the lease until that has ended.
+    void stop();
 
   private:
     template <class T>
@@ -38,6 +42,8 @@ class ServiceCheck {
     const Clock& clock_;
     postgres::Resolver& resolver_;
 
+    boost::asio::cancellation_signal cancel_;
+    bool is_stopped_ = false;
     bool is_running_ = false, is_logged_in_ = false, has_progress_ = false;
     BootTime tested_at_, written_at_, databases_due_at_;
     std::optional<Lsn> written_;

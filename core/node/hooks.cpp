@@ -36,13 +36,17 @@ Hooks::Event Hooks::event_of(const std::string& name, const Facts& facts) const 
 }
 
 void Hooks::tell(const std::string& name, Facts facts) {
+    if (!config_.hooks.on_event.empty()) queue(event_of(name, facts));
+}
+
+void Hooks::queue(Event event) {
     if (config_.hooks.on_event.empty() || stopped_) return;
     if (waiting_.size() >= longest_queue) {
         failed("on_event", waiting_.front().name,
                {ErrorCode::failed, "dropped: too many events wait for the hook", {}});
         waiting_.pop_front();
     }
-    waiting_.push_back(event_of(name, facts));
+    waiting_.push_back(std::move(event));
     if (running_) return;
     running_ = true;
     asio::co_spawn(executor_, work(), asio::bind_cancellation_slot(end_.slot(), [this](const std::exception_ptr& bug) {
@@ -71,7 +75,9 @@ asio::awaitable<void> Hooks::work() {
     while (!waiting_.empty() && !stopped_) {
         auto event = std::move(waiting_.front());
         waiting_.pop_front();
+        current_ = event;
         (void)co_await run(config_.hooks.on_event, "on_event", std::move(event));
+        current_.reset();
     }
 }
 
@@ -135,7 +141,7 @@ asio::awaitable<void> Hooks::settled() {
 void Hooks::stop() {
     if (stopped_) return;
     stopped_ = true;
-    waiting_.clear();
+    if (current_) waiting_.push_front(*std::exchange(current_, std::nullopt));
     end_.emit(asio::cancellation_type::terminal);
 }
 

@@ -39,17 +39,21 @@ class Hooks {
     };
     const std::optional<Failure>& failure() const { return failure_; }
 
-    bool idle() const { return !running_ && waiting_.empty(); }
+    bool idle() const { return !running_ && (stopped_ || waiting_.empty()); }
     // All that was told has been run.
     asio::awaitable<void> settled();
-    // Ends the run in progress, and forgets what waits.
+    // Ends the run in progress, and begins no other.
     void stop();
     std::function<void()> when_idle;  // called whenever it becomes so; may be empty
 
-  private:
     struct Event {
         std::string name, json;
     };
+    // After stop(): the event whose run it interrupted, and those that waited. Other Hooks can queue() them.
+    const std::deque<Event>& undelivered() const { return waiting_; }
+    void queue(Event event);
+
+  private:
     asio::awaitable<void> work();
     asio::awaitable<Result<Outcome>> run(const Command& command, const std::string& hook, Event event);
     void failed(const std::string& hook, const std::string& event, const Error& error);
@@ -60,6 +64,7 @@ class Hooks {
     const Clock& clock_;
     Say say_;
     std::deque<Event> waiting_;
+    std::optional<Event> current_;  // on_event runs for it
     std::optional<Failure> failure_;
     std::optional<BootTime> permitted_at_;
     bool running_ = false;

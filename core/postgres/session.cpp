@@ -49,7 +49,27 @@ Session::~Session() {
     close();
 }
 
+DetachedSession Session::detach() {
+    DetachedSession detached;
+    if (connected() && opened_with_) detached = {std::move(connection_), std::move(*opened_with_)};
+    close();
+    return detached;
+}
+
+bool Session::attach(DetachedSession detached, Conninfo conninfo) {
+    close();
+    // This one follows the caller's timeout, and has no bearing on the server or the role.
+    for (auto* each : {&detached.conninfo, &conninfo}) each->set("tcp_user_timeout", "");
+    if (!detached.connection || detached.conninfo != conninfo) return false;
+
+    connection_ = std::move(detached.connection);
+    opened_with_ = std::move(conninfo);
+    if (!adopt_socket()) close();
+    return connected();
+}
+
 void Session::close() {
+    opened_with_.reset();
     logs_in_to_.reset();
     delays_ = 0;
     planned_.clear();
@@ -96,7 +116,8 @@ bool Session::adopt_socket() {
 asio::awaitable<Session::Wait> Session::wait(asio::socket_base::wait_type what) {
     if (line_->expired) co_return Wait::expired;
     const auto error = co_await line_->socket.ready(what);
-    co_return line_->expired || error ? Wait::expired : Wait::ready;
+    // close() cannot cancel a wait that has already completed.
+    co_return line_->expired || error || !connection_ ? Wait::expired : Wait::ready;
 }
 
 // Not for ever: the host may have died since, and another may have its address.

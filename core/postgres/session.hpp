@@ -28,6 +28,12 @@ enum class Delay {
     waits,   // it stays open for a while, and the next call goes on where this one stopped
 };
 
+// An open connection that belongs to no event loop. Its destruction closes it.
+struct DetachedSession {
+    std::unique_ptr<pg_conn, void (*)(pg_conn*)> connection{nullptr, nullptr};  // null: there is none
+    Conninfo conninfo;
+};
+
 class Session {
   public:
     Session(asio::any_io_executor executor, Resolver& resolver);
@@ -69,6 +75,12 @@ class Session {
     // cancelled. To be called only while nobody waits for a query.
     asio::awaitable<bool> wait_event();
 
+    // Moves the connection out, with its locks and any late answer. Only while no coroutine uses the session.
+    DetachedSession detach();
+    // Takes the place of connect(), if `detached` was opened with the same conninfo. Its server may have ended it
+    // since.
+    bool attach(DetachedSession detached, Conninfo conninfo);
+
     void close();
     bool connected() const;
     std::string password() const;  // that libpq has found for this session, also in a password file
@@ -105,10 +117,11 @@ class Session {
     Connection connection_;
     std::uint32_t resent_before_ = 0;
     std::shared_ptr<Line> line_;
-    std::optional<Conninfo> logs_in_to_;  // a login that has not come to its end
-    int handshake_ = 0;                   // libpq's PostgresPollingStatusType of that login
-    int delays_ = 0;                      // in a row
-    std::string planned_;                 // the statement that the server has under our name
+    std::optional<Conninfo> logs_in_to_;   // a login that has not come to its end
+    std::optional<Conninfo> opened_with_;  // once the login and the first statements are complete
+    int handshake_ = 0;                    // libpq's PostgresPollingStatusType of that login
+    int delays_ = 0;                       // in a row
+    std::string planned_;                  // the statement that the server has under our name
     bool is_console_ = false;
 };
 

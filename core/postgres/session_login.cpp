@@ -140,6 +140,7 @@ asio::awaitable<Answer<void>> Session::connect(Conninfo conninfo, milliseconds t
 
     if (done) {
         logs_in_to_.reset();
+        opened_with_ = std::move(conninfo);
         delays_ = 0;
     } else if (connection_ && waits_on(done.error(), delay)) {
         logs_in_to_ = std::move(conninfo);

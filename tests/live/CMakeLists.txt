@@ -56,6 +56,7 @@ pgcm_live_test(removal GROUP rejoin NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}
 pgcm_live_files(network link_outage networks new_addresses packet_loss slow_network without_promises NEEDS root)
 
 pgcm_live_files(membership admin audit cluster_config init_durability membership_change recover rotate witness)
+pgcm_live_files(membership membership_reload)
 pgcm_live_files(membership admin_hosts recover_hosts NEEDS hosts)
 
 # pgcm_planned_test(NAME NEED FILE [CLASS]): in the group that the variable `group` names.

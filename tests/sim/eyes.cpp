@@ -49,6 +49,7 @@ void Agent::probe(std::size_t target) {
     for (const int voter : voters_)
         if (voter != node_ && !world_.admits(voter, node_)) rejecting.insert(node_name(voter));
     auto remark = failover::with_failed_logins(failover::with_protocol_version(failover_->remark()), view_, rejecting);
+    if (at_work_ && failover_->state().serving_since) remark = failover::with_busy_agent(remark);
     if (!failover_->failures().empty())
         remark = failover::with_host_alerts(remark, {{AlertCode::operation_failed, Severity::warning, {}, {}}}, view_);
     // A missing route has the same rules.

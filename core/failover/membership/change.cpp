@@ -89,7 +89,8 @@ std::optional<Error> MembershipChange::check_standby(const View& view, const Pol
 MembershipChange::Instruction MembershipChange::store_when_safe(const View& view, const Policy& policy) {
     if (const auto why = against_writing(view, policy); !why.empty()) return wait_for(why, view.at);
     if (const auto why = against_request(request_, view); !why.empty()) return wait_for(why, view.at);
-    if (must_be_written(view, policy)) return store({}, view, policy);
+    const auto busy = busy_agent(*view.find(request_.primary), policy);
+    if (must_be_written(view, policy)) return busy.empty() ? store({}, view, policy) : wait_for(busy, view.at);
 
     // The standby that holds the commits up will not replay the membership either.
     const bool awaits_node = !node_behind(view, edition_).empty() && !are_commits_held(*view.find(request_.primary));
@@ -98,6 +99,7 @@ MembershipChange::Instruction MembershipChange::store_when_safe(const View& view
         if (const auto record = pick_witness(view)) return *record;
     if (const auto why = against_change(view, policy); !why.empty()) return wait_for(why, view.at);
     if (track_clear_time(view.at) < lock_delay(policy)) return Wait{};
+    if (!busy.empty()) return wait_for(busy, view.at);
 
     step_has_acted_ = true;
     return store(*steps_[step_].stores, view, policy);

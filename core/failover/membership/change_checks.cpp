@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
 
+#include "failover/membership/members.hpp"
 #include "failover/rules.hpp"
 #include "model/agent_status.hpp"
 #include "model/promise.hpp"
@@ -96,6 +97,18 @@ std::string outdated_agent(const View& view, int least_protocol) {
 std::string with_protocol_version(std::string message) {
     if (word_in(message).empty()) message += " |";
     return message + fmt::format(" protocol={}", protocol_with_sites);
+}
+
+std::string busy_agent(const Observation& primary, const Policy& policy) {
+    // Its operation may wait for the commits that this change would release.
+    if (policy.quorum != Quorum::majority || are_commits_held(primary)) return {};
+    const auto message = primary.rules.find(agent_session(primary.node));
+    if (message == primary.rules.end() || status_value(message->second, "busy").empty()) return {};
+    return "the agent of " + primary.node.str() + " is busy with an operation or a hook";
+}
+
+std::string with_busy_agent(std::string message) {
+    return with_status_value(std::move(message), "busy", "1");
 }
 
 std::string against_primary_rules(const Observation& primary, Edition edition) {

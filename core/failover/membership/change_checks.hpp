@@ -14,6 +14,11 @@ std::string outdated_agent(const View& view, int least_protocol = protocol_with_
 // An agent's status message, with the item by which outdated_agent() recognizes this release.
 std::string with_protocol_version(std::string message);
 
+// The primary's agent runs an operation or a hook, and would load a new version only after its lease has ended.
+std::string busy_agent(const Observation& primary, const Policy& policy);
+// An agent's status message, with the item that busy_agent() reads.
+std::string with_busy_agent(std::string message);
+
 // The primary's agent works by another version of the membership.
 std::string against_primary_rules(const Observation& primary, Edition edition);
 // The primary's synchronous_standby_names promise less than the policy.

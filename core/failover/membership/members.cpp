@@ -91,7 +91,7 @@ std::string against_writing(const View& view, const Policy& policy) {
     };
     if (policy.quorum == Quorum::majority && std::ranges::count_if(view.voters(), backs) < majority_of(policy.voters()))
         return "the lease of " + primary.str() + " is not valid yet";
-    // Each version makes the agents reconnect. If pgcm's role is locked, no primary would be left to unlock it.
+    // A version may need new sessions. If pgcm's role is locked, no primary would be left to unlock it.
     if (policy.quorum == Quorum::majority && reports_lockout(*serving.front(), view))
         return "the agent of " + primary.str() + " gets no new login, so it would lose the lease";
     // The first list is made of the files, which nobody has compared yet.

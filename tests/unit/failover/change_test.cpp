@@ -75,6 +75,32 @@ TEST(MembersChange, waits_a_whole_lock_delay_without_an_obstacle) {
     EXPECT_TRUE(c.machine.is_done());
 }
 
+TEST(MembersChange, stores_nothing_while_the_agent_of_the_primary_is_busy) {
+    for (const bool is_written_again : {false, true}) {
+        ChangeRun c{change_of(cluster_of(0b111), cluster_of(0b111))};
+        if (is_written_again) c.a().members = {};
+        auto& message = c.a().rules[agent_session(node_of(0))];
+        const auto idle = std::exchange(message, with_busy_agent(message));
+        EXPECT_EQ(c.obstacle(), "the agent of a is busy with an operation or a hook");
+        message = idle;
+        EXPECT_EQ(c.run({0}), is_written_again ? "stored" : "target");
+    }
+}
+
+TEST(MembersChange, a_busy_agent_matters_only_to_a_lease_under_which_clients_commit) {
+    auto policy = cluster_of(0b111);
+    auto primary = healthy_view(policy).nodes[0];
+    primary.rules.clear();
+    EXPECT_EQ(busy_agent(primary, policy), "");
+    primary.rules[agent_session(primary.node)] = with_busy_agent(rules_of(policy));
+    EXPECT_NE(busy_agent(primary, policy), "");
+    primary.commit_wait = 6s;
+    EXPECT_EQ(busy_agent(primary, policy), "");
+    primary.commit_wait.reset();
+    policy.quorum = Quorum::any;
+    EXPECT_EQ(busy_agent(primary, policy), "");
+}
+
 TEST(MembersChange, measures_the_standby_only_when_the_primary_cannot_go_on_alone_any_more) {
     ChangeRun c{change_of(adaptive_pair(), cluster_of(0b11, 1, {called("w")}))};
     ASSERT_EQ(c.run({0}), "current");
