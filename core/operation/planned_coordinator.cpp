@@ -45,7 +45,7 @@ Result<Coordinator::Next> PlannedCoordinator::heed_requests() {
     current_ = *found;
     step_index_ = completed_steps(current_);
     if (current_.goal) steer_site_switch();
-    if (current_.is_active()) decide_on_next_step();
+    decide_on_next_step();
     return Next::go_on;
 }
 
