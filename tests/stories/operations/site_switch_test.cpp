@@ -149,10 +149,10 @@ TEST_F(SiteSwitch, RepeatsAStepForFiveMinutes) {
 TEST_F(SiteSwitch, RepeatsTheFinalCheckAfterAFailover) {
     failing = {"=B"};
     on["=B"] = [this] { down("d"); };
+    on["sleep"] = [this] { move_primary("e"); };
     EXPECT_EQ(work(8), "+d-c+e>d-b+f-a=B");
     EXPECT_EQ(outcome(), "active");
     failing.clear();
-    move_primary("e");
     EXPECT_EQ(work(), "=B");
     EXPECT_EQ(outcome(), "done");
 }
