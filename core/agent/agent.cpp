@@ -36,6 +36,28 @@ Policy policy_of(const config::Config& config) {
     return policy;
 }
 
+// An election or hand-over that takes longer has met a problem, and needs all probes and checks again.
+constexpr auto longest_usual_change = 3s;
+
+bool has_just_lost_primary(const failover::Turn& turn) {
+    return turn.state.no_primary_since >= turn.view.at - longest_usual_change;
+}
+
+bool is_primary_changing(const failover::Turn& turn) {
+    const auto hands_over = [&](const Observation& node) {
+        return accepts_as(Role::primary, node) && node.switchover && stands(*node.switchover, turn.view) &&
+               turn.view.taken_at < node.switchover->at + longest_usual_change;
+    };
+    return has_just_lost_primary(turn) || std::ranges::any_of(turn.view.nodes, hands_over);
+}
+
+// The node that has this agent's promise, which may be the local one.
+std::optional<NodeName> awaited_candidate(const failover::Turn& turn) {
+    const auto& promise = turn.decision.promises ? turn.decision.promises : turn.decision.says.promise;
+    if (!promise || !has_just_lost_primary(turn)) return std::nullopt;
+    return promise->to;
+}
+
 }  // namespace
 
 Agent::Agent(asio::io_context& io, config::Config config, AgentContext around, const RunOptions& options,
@@ -195,15 +217,17 @@ failover::Output Agent::step(failover::Learned learned) {
         begin_fence(*output.begin, output.turn->guard.value_or(now));
         output.begin.reset();
     }
+    if (output.state) write_state(*output.state);  // before the journal: a promise waits for it
     // A primary's first turns may come before another site has answered, which is no reason for an alert.
     if (output.turn && std::ranges::count(output.turn->view.servers(), Reach::unknown, &Observation::reach) == 0)
         publish(*output.turn);
     if (output.turn) poolers_.observe(output.turn->view);
     if (output.turn && virtual_ip_) virtual_ip_->observe(output.turn->view);
     if (output.turn && node_checker_) run_checks(*output.turn, output.begin.has_value());
-    if (output.state) write_state(*output.state);
     if (options_.for_real()) {
         observer_.prober().beat(heartbeat());
+        if (output.turn) candidate_ = awaited_candidate(*output.turn);
+        observer_.prober().await_candidate(candidate_);
         if (output.turn) host_checks_->sync_after_fsync_off(*output.turn->view.local_node(), began);
         host_checks_->refresh(began);
         observer_.prober().say(status_message());
@@ -220,12 +244,17 @@ failover::Output Agent::step(failover::Learned learned) {
 // Of an agent that acts, and stays for longer than one turn.
 void Agent::run_checks(const failover::Turn& turn, bool begins_action) {
     const auto& view = turn.view;
+    // Each login of a routine check costs a server a process, while clients wait for the next primary's first commit.
+    constexpr auto time_for_first_commit = 500ms;
+    if (is_primary_changing(turn)) checks_postponed_until_ = view.at + time_for_first_commit;
+    service_check_.postpone(checks_postponed_until_);
+
     route_check_.observe(view);
     site_lag_meter_.observe(view, config_.policy);
     node_checker_->observe(view, turn.state, working_ > 0 || begins_action);
     archive_tracker_->observe(view, at_work_ || begins_action);
     if (config_.server.managed) hba_restorer_.observe(view);
-    if (!turn.state.no_primary_since) login_check_.observe(view);
+    if (!turn.state.no_primary_since && view.at >= checks_postponed_until_) login_check_.observe(view);
 
     // A planned stop is over sooner, and must not be slowed down.
     const bool is_failing = turn.state.failing_since.value_or(view.at) + 1s < view.at;

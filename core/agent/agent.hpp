@@ -111,7 +111,7 @@ class Agent {
     asio::awaitable<bool> look_at_operation(milliseconds patience = 5s);  // whether it shows something new
 
     void begin(const failover::Output& output);
-    void warm_up_for_switchover(const failover::Turn& turn);
+    void warm_up_for_promotion(const failover::Turn& turn);
     void begin_fence(const Action& action, failover::GuardTimes times);
     void begin_work(asio::awaitable<void> work, std::optional<Action> action = {});
     void after_work();
@@ -155,6 +155,8 @@ class Agent {
     std::optional<View> last_view_;
     std::optional<failover::NodeSeen> pending_probes_;  // that failover_ has not learned of yet
     BootTime probes_awaited_until_{};                   // since failover_ last asked for them
+    std::optional<NodeName> candidate_;                 // whose promotion the last turn awaited
+    BootTime checks_postponed_until_;
     node::LoopPoster poster_;
     std::unique_ptr<LeaseExecutor> lease_executor_;  // null where no lease is used
     std::mt19937_64 random_{std::random_device{}()};

@@ -28,7 +28,7 @@ void Agent::begin(const failover::Output& output) {
                             node::must_resume_replay(*output.turn, config_.policy), around_.log, stopping_);
         else
             unblocker.stop();
-        warm_up_for_switchover(*output.turn);
+        warm_up_for_promotion(*output.turn);
         local_node_->archive_keeper().observe(*output.turn, config_.policy);
 
         // A login takes six round trips, so a candidate logs in to the voters while it waits for promises.
@@ -66,17 +66,19 @@ void Agent::probe_local_now() {
     observer_.prober().kick(*config_.local);
 }
 
-// The target of a switchover opens the sessions of its promotion while the old primary still runs.
-void Agent::warm_up_for_switchover(const failover::Turn& turn) {
+// The target of a switchover opens the sessions of its promotion while the old primary still runs, and a candidate
+// while it waits for promises.
+void Agent::warm_up_for_promotion(const failover::Turn& turn) {
     const auto& view = turn.view;
     const bool is_idle_standby = accepts_as(Role::standby, *view.local_node()) && !turn.state.operation;
     const auto asked = std::ranges::find_if(view.nodes, [&](const Observation& node) {
         return node.switchover && node.switchover->to == view.local && stands(*node.switchover, view);
     });
-    if (!is_idle_standby || asked == view.nodes.end()) return local_node_->warm_connection().close();
+    const bool is_target = asked != view.nodes.end();
+    if (!is_idle_standby || (!is_target && candidate_ != view.local)) return local_node_->warm_connection().close();
 
     local_node_->warm_connection().open(io_.get_executor(), local_node_->site(observer_.resolver()));
-    if (lease_executor_) lease_executor_->warm_up(asked->switchover->from);
+    if (lease_executor_ && is_target) lease_executor_->warm_up(asked->switchover->from);
 }
 
 // One piece of work at a time, but for a fence; stop() and a fence abandon it. A second one would take over the first

@@ -211,7 +211,10 @@ milliseconds election_interval(const DecisionContext& context, BootTime urgent_u
     const auto* target = asked != nullptr ? view.find(asked->to) : nullptr;
     const auto* primary = asked != nullptr ? policy.find(asked->from) : nullptr;
     const bool is_shutting_down = target != nullptr && primary != nullptr && receives_from(*target, *primary);
-    return is_shutting_down ? 3 * at_once : at_once;
+    // A turn costs more in a large cluster. There, nodes whose promise already counts must not slow down the others.
+    const auto nodes = std::ssize(policy.nodes);
+    const auto interval = at_once * std::max<std::int64_t>(decision.says.reached ? nodes - 2 : nodes / 2, 1);
+    return is_shutting_down ? 3 * at_once : interval;
 }
 
 bool awaits_hand_over(DecisionContext& context, BootTime lost_at) {

@@ -55,7 +55,7 @@ std::string with_status_value(std::string message, std::string_view key, std::st
 }
 
 std::string_view status_value(std::string_view message, std::string_view key) {
-    const auto prefix = fmt::format(" {}=", key);
+    const auto prefix = std::string{" "}.append(key).append("=");
     const auto at = message.find(prefix);
     if (at == std::string_view::npos) return {};
 
@@ -72,6 +72,7 @@ std::vector<std::string_view> status_messages(const NodeName& node, const View& 
         if (const auto found = server->rules.find(session); found != server->rules.end())
             messages.emplace_back(found->second);
     }
+    messages.erase(std::unique(messages.begin(), messages.end()), messages.end());  // most servers show the same
     return messages;
 }
 

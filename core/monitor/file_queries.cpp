@@ -6,6 +6,7 @@
 #include "model/agent_status.hpp"
 #include "model/wal_names.hpp"
 #include "monitor/node_probe.hpp"
+#include "postgres/timeline_history.hpp"
 
 namespace pgcm::monitor {
 namespace {
@@ -24,6 +25,10 @@ constexpr milliseconds archive_check_period = 10s;
 
 constexpr std::string_view timer_run_sql = R"(SELECT (1000 * extract(epoch FROM now() - modification))::int8,
   encode(pg_read_binary_file('{0}', 0, 4096, true), 'escape') FROM pg_stat_file('{0}', true))";
+
+// The name of a restore point in it may have any encoding.
+constexpr std::string_view history_file_sql = R"(SELECT encode(pg_read_binary_file(path, 0, size, true), 'escape')
+  FROM CAST('pg_wal/{:08X}.history' AS text) path, pg_stat_file(path, true) WHERE size > 0)";
 
 std::optional<milliseconds> age_in(const std::vector<postgres::Table>& tables) {
     std::int64_t count = 0;
@@ -71,6 +76,16 @@ asio::awaitable<void> NodeProbe::find_timer_run(Observation& seen, BootTime give
     const auto tables = co_await ask(std::move(sql), give_up_at);
     if (const auto age = tables ? age_in(*tables) : std::nullopt)
         seen.timer_run = TimerRun{*age, tables->back().rows.at(0).at(1).value_or("")};
+}
+
+// Saves a replication login from each agent just when a new primary awaits its first commit.
+asio::awaitable<void> NodeProbe::read_history_file(Timeline timeline, BootTime give_up_at) {
+    if (!settings_ || !settings_->reads_files) co_return;
+
+    auto sql = fmt::format(history_file_sql, timeline.value);
+    const auto tables = co_await ask(std::move(sql), give_up_at);
+    const auto text = tables && !tables->empty() ? tables->back().single().value_or("") : "";
+    if (!text.empty()) known_history_ = {timeline, postgres::read_history(text)};
 }
 
 asio::awaitable<void> NodeProbe::find_last_commit(Observation& seen, BootTime give_up_at) {

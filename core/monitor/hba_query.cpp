@@ -12,9 +12,10 @@ constexpr std::string_view hba_rules_sql = R"(SELECT line_number, auth_method = 
 
 }  // namespace
 
-// As often as the settings. Not on a standby that does not stream: it may be in an election, where time counts.
+// As often as the settings. Not in an election, where time counts, and so not on a standby that does not stream.
 asio::awaitable<void> NodeProbe::find_hba_rules(Observation& seen, BootTime give_up_at) {
     if (!settings_ || !settings_->reads_hba || (seen.role == Role::standby && !seen.wal_receiver)) co_return;
+    if (candidate_) co_return;
 
     if (std::exchange(hba_read_for_, settings_at_) != settings_at_) {
         hba_rules_.reset();

@@ -271,6 +271,9 @@ asio::awaitable<void> NodeProbe::find_history(Observation& seen, BootTime give_u
     if (!seen.timeline) co_return;
     const auto is_known = [&] { return known_history_ && known_history_->first == *seen.timeline; };
     if (*seen.timeline <= Timeline{1}) known_history_ = {*seen.timeline, {}};
+    // On a slow network, the news of a promotion must not wait for another round trip.
+    const bool has_time = !watches_history_ || round_trip_ < history_patience;
+    if (!is_known() && has_time) co_await read_history_file(*seen.timeline, give_up_at);
 
     if (!is_known() && !watches_history_) {
         co_await read_history(replication_, *seen.timeline, give_up_at);
@@ -499,7 +502,7 @@ asio::awaitable<void> NodeProbe::watch(ScanSchedule scans, std::function<void(bo
         co_await listen();
         co_await rest(scans);
         co_await spare_server();
-        co_await space_probes();
+        co_await space_probes(scans.period);
     }
 }
 
@@ -515,13 +518,37 @@ asio::awaitable<void> NodeProbe::spare_server() {
     }
 }
 
-// A new agent status is never held back: the other agent reads it from its own server.
-asio::awaitable<void> NodeProbe::space_probes() {
-    const auto next = latest_.asked_at + target_.min_interval;
-    while (latest_.role != Role::primary && probed_with_ == target_.remark && clock_.now() < next) {
-        tick_.expires_after(next - clock_.now());
-        boost::system::error_code ignored;
-        co_await tick_.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+void NodeProbe::await_candidate(const std::optional<NodeName>& candidate) {
+    candidate_ = candidate;
+    if (is_bystander()) postponed_at_ = clock_.now();
+}
+
+// A standby whose part in the election shows in its agent's status message, which the local server has too.
+bool NodeProbe::is_bystander() const {
+    return candidate_ && candidate_ != target_.node && !target_.local && accepts_as(Role::standby, latest_) &&
+           has_session(latest_, agent_session(target_.node));
+}
+
+// A new status message is never held back: the other agent reads it from its own server. An empty statement carries it,
+// unless the last probe is probably outdated too, as that of a stream is once the primary is lost.
+asio::awaitable<void> NodeProbe::space_probes(milliseconds scan_period) {
+    while (latest_.role != Role::primary) {
+        const auto spaced = std::max(latest_.asked_at, postponed_at_) + target_.min_interval;
+        const auto next = std::min(spaced, latest_.asked_at + scan_period);
+        if (clock_.now() >= next) co_return;
+
+        if (probed_with_ == target_.remark) {
+            tick_.expires_after(next - clock_.now());
+            boost::system::error_code ignored;
+            co_await tick_.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+            continue;
+        }
+        const bool may_be_outdated = target_.local || (latest_.wal_receiver && !is_bystander());
+        if (may_be_outdated || latest_.reach != Reach::accepting || !session_.connected()) co_return;
+
+        probed_with_ = target_.remark;
+        const auto delivered = co_await ask({}, next);
+        if (!delivered) co_return;
     }
 }
 

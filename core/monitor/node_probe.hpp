@@ -74,8 +74,8 @@ class NodeProbe {
     void beat(std::optional<Heartbeat> heartbeat) { heartbeat_ = heartbeat; }
     // Takes the inventory every `period`, by a session of its own, for it may be slow. Runs until cancelled.
     asio::awaitable<void> watch_inventory(milliseconds period);
-    // Reads a primary's timeline history when watch() needs it. That takes a login, for which the news of a promotion
-    // must not wait. Runs until cancelled.
+    // Reads a primary's timeline history when watch() needs it and has not read the file. That takes a login, for
+    // which the news of a promotion must not wait. Runs until cancelled.
     asio::awaitable<void> watch_history();
     // The stored membership, by the session of the last look. Not during watch(). Empty: none, or no answer.
     asio::awaitable<std::string> read_membership(milliseconds timeout);
@@ -85,6 +85,7 @@ class NodeProbe {
     DetachedProbe detach();
     void attach(DetachedProbe detached);
     void watch_commits(bool wanted) { watches_commits_ = wanted; }
+    void await_candidate(const std::optional<NodeName>& candidate);  // as Prober's
     void kick();
     void say(std::string remark) { target_.remark = std::move(remark); }
 
@@ -111,6 +112,7 @@ class NodeProbe {
     asio::awaitable<void> find_timeline(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> find_history(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> read_history(postgres::Session& session, Timeline timeline, BootTime give_up_at);
+    asio::awaitable<void> read_history_file(Timeline timeline, BootTime give_up_at);
     asio::awaitable<void> find_hba_rules(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> check_archiver(Observation& seen, BootTime give_up_at);
     asio::awaitable<void> find_last_commit(Observation& seen, BootTime give_up_at);
@@ -124,7 +126,8 @@ class NodeProbe {
     asio::awaitable<void> rest(ScanSchedule scans);
     asio::awaitable<void> space_notifications();
     asio::awaitable<void> spare_server();
-    asio::awaitable<void> space_probes();
+    asio::awaitable<void> space_probes(milliseconds scan_period);
+    bool is_bystander() const;
     bool is_watched_as(Role role) const;
     bool beats() const;
     milliseconds heartbeat_interval() const;
@@ -154,7 +157,9 @@ class NodeProbe {
     bool kicked_ = false;
     bool listens_ = false;
     bool is_writing_ = true;   // its WAL grew between the last two probes
-    std::string probed_with_;  // the remark of the last probe
+    std::string probed_with_;  // the last remark that was sent
+    std::optional<NodeName> candidate_;
+    BootTime postponed_at_;  // Target::min_interval begins again then
     std::optional<Heartbeat> heartbeat_;
     std::optional<BootTime> unanswered_since_;
     Role known_as_ = Role::unknown;  // in its last answer

@@ -194,6 +194,10 @@ void Prober::watch_commits(bool wanted) {
     for (const auto& probe : probes_) probe->watch_commits(wanted);
 }
 
+void Prober::await_candidate(const std::optional<NodeName>& candidate) {
+    for (const auto& probe : probes_) probe->await_candidate(candidate);
+}
+
 void Prober::say(const std::string& remark) {
     for (const auto& probe : probes_)
         if (!probe->is_witness()) probe->say(remark);

@@ -40,6 +40,9 @@ class Prober {
     void beat(std::optional<Heartbeat> heartbeat);
     // Whether the probes find Observation::last_commit from now on.
     void watch_commits(bool wanted);
+    // Which node this agent has promised to follow in a running election, if any. Each call with one postpones the next
+    // probe of the remaining standbys by Target::min_interval, up to a scan period after their last.
+    void await_candidate(const std::optional<NodeName>& candidate);
     // Calls `read` once with the membership that this node stores. It needs no login.
     void request_membership(const NodeName& node, const std::function<void(const std::string&)>& read);
     void stop();

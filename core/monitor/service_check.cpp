@@ -89,8 +89,10 @@ bool ServiceCheck::is_due(const View& view) {
     const auto fails = [&](const Observation& node) {
         return node.role == Role::primary && failover::reports_fault(node.node, view, config_.policy);
     };
-    const bool is_urgent =
-        pending_since_ || view.at < written_at_ + idle_after || std::ranges::any_of(view.nodes, fails);
+    const bool is_suspected = pending_since_ || std::ranges::any_of(view.nodes, fails);
+    if (!is_suspected && view.at < postponed_until_) return false;
+
+    const bool is_urgent = is_suspected || view.at < written_at_ + idle_after;
     if (is_urgent || view.local_node()->replay_age.value_or(idle_after) < idle_after) databases_due_at_ = view.at;
     return is_urgent || waited >= idle_period;
 }

@@ -20,6 +20,8 @@ class ServiceCheck {
     // an answer also gives the local node the SQLSTATE 08001, and a system error its own. A server that waits for its
     // clients to shut down becomes rejecting.
     void update(View& view);
+    // No test begins before then, unless this server or the primary is suspected.
+    void postpone(BootTime until) { postponed_until_ = until; }
     // Cancels the test. After a reload, the next agent cannot renew the lease until that has ended.
     void stop();
 
@@ -46,6 +48,7 @@ class ServiceCheck {
     bool is_stopped_ = false;
     bool is_running_ = false, is_logged_in_ = false, has_progress_ = false;
     BootTime tested_at_, written_at_, databases_due_at_;
+    BootTime postponed_until_;
     std::optional<Lsn> written_;
     std::optional<WallTime> server_start_;
     std::optional<Activity> activity_;

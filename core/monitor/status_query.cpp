@@ -28,7 +28,7 @@ constexpr std::string_view node_settings = R"(,
     AS primary_conninfo,
   current_setting('primary_slot_name') AS primary_slot_name,
   current_setting('wal_retrieve_retry_interval') AS wal_retrieve_retry_interval,
-  (SELECT setting::int8 FROM pg_settings WHERE name = 'recovery_min_apply_delay') AS replay_delay_ms,
+  (extract(epoch FROM current_setting('recovery_min_apply_delay')::interval) * 1000)::int8 AS replay_delay_ms,
   current_setting('sync_replication_slots', true)::bool AND current_setting('hot_standby_feedback')::bool
     AS syncs_slots,
   current_setting('synchronized_standby_slots', true) AS synchronized_standby_slots,
@@ -38,7 +38,7 @@ constexpr std::string_view node_settings = R"(,
     'max_prepared_transactions', current_setting('max_prepared_transactions')::int,
     'max_locks_per_transaction', current_setting('max_locks_per_transaction')::int) AS replay_settings,
   current_setting('max_replication_slots')::int AS max_replication_slots,
-  EXISTS (SELECT FROM pg_settings WHERE pending_restart) AS restart_pending,
+  EXISTS (SELECT FROM settings WHERE pending_restart) AS restart_pending,
   current_setting('restore_command') <> '' AS restores,
   (SELECT max(greatest(age(datfrozenxid), mxid_age(datminmxid))) > 1e9 FROM pg_database) AS nears_wraparound,
   pg_has_role('pg_read_all_stats', 'USAGE') AS reads_stats,
@@ -51,7 +51,7 @@ constexpr std::string_view node_settings = R"(,
 // What our own role or database overrides says nothing about applications.
 constexpr std::string_view durability_settings = R"(,
   (SELECT json_agg(json_build_array(name, value, scope)) FROM (SELECT * FROM (
-      SELECT name, setting AS value, '' AS scope FROM pg_settings
+      SELECT name, setting AS value, '' AS scope FROM settings
        WHERE name IN ('synchronous_commit', 'fsync') AND source NOT IN ('user', 'database user', 'session', 'client')
       UNION ALL
       SELECT 'synchronous_commit', lower(substr(entry, 20)), concat_ws(' in ', 'role ' || {}, 'database ' || {})
@@ -310,7 +310,9 @@ std::string settings_sql(bool witness) {
     const auto of_node =
         std::string{node_settings} + fmt::format(fmt::runtime(durability_settings), postgres::as_ascii_sql("rolname"),
                                                  postgres::as_ascii_sql("datname"));
-    return fmt::format(R"(SELECT row_to_json(v) FROM (SELECT pg_conf_load_time()::text AS loaded,
+    // Each scan of pg_settings takes as long as a whole probe, and every standby reloads during a failover.
+    return fmt::format(R"(WITH settings AS (SELECT name, setting, source, pending_restart FROM pg_settings)
+SELECT row_to_json(v) FROM (SELECT pg_conf_load_time()::text AS loaded,
   (SELECT system_identifier::text FROM pg_control_system()) AS system_identifier,
   extract(epoch FROM pg_postmaster_start_time())::float8 AS started,
   quote_ident(current_user)::regrole::oid AS role,

@@ -1,5 +1,5 @@
 #pragma once
-// A connection to the local server that the target of a switchover opens before the outage, for its promotion.
+// A connection to the local server that a standby opens ahead of its promotion.
 #include "server/operations.hpp"
 #include "server/server_connection.hpp"
 

@@ -408,13 +408,14 @@ Done see_it_stream(Site& site, ServerConnection& standby, Address address, milli
     const auto& clock = site.server.data().clock();
     // The new walreceiver starts only after the WAL that was already received has been replayed.
     StallTimer replay{clock, patience};
-    const auto deadline = clock.now() + std::max<milliseconds>(patience, 2s);
+    const auto began = clock.now(), deadline = began + std::max<milliseconds>(patience, 2s);
     while (!replay.expired() && clock.now() < deadline) {
         const auto receiver = co_await standby.get("query the WAL receiver of", sql);
         if (!receiver) co_return fail(receiver.error());
         if (receiver->single() == "t") co_return Result<void>{};
         replay.observe(receiver->rows.at(0).at(1).value_or(""));
-        co_await pause_for(brief_pause);
+        // On a busy host these queries delay the WAL receiver's login.
+        co_await pause_for(std::clamp(to_ms(clock.now() - began) / 4, brief_pause, look_interval));
     }
     co_return fail(ErrorCode::timeout, fmt::format("{} does not stream from {}", standby.called(), address.host));
 }

@@ -134,6 +134,20 @@ TEST_F(RealProbe, HeartbeatsAreForOtherHostsOnly) {
               "1");
 }
 
+TEST_F(RealProbe, ReplayDelayIsReadInAnyUnit) {
+    start({node("p1")}, 30s);
+    const std::vector<std::pair<std::string, milliseconds>> delays{{"1500ms", 1500ms}, {"90s", 90s},  {"5min", 5min},
+                                                                   {"3h", 3h},         {"24d", 576h}, {"0", 0ms}};
+    for (const auto& delay : delays) {
+        test::shell("psql -X -U postgres -h " + server->folder + " -c \"ALTER SYSTEM SET recovery_min_apply_delay = '" +
+                    delay.first + "'\" -c 'SELECT pg_reload_conf()'");
+        until([&] {
+            prober_->kick();
+            return p1().replay_delay == delay.second;
+        });
+    }
+}
+
 // It is asked for only when the server has loaded its configuration anew.
 TEST_F(RealProbe, ANewSettingIsSeen) {
     start({node("p1")}, 30s);
@@ -237,6 +251,52 @@ TEST_F(RealProbe, ALateAnswerLeadsToALook) {
     until(Reach::stalled);
     answer_again();
     until(Reach::accepting);
+}
+
+// The same server, restarted as a standby without an upstream.
+class RealStandbyProbe : public RealProbe {
+  protected:
+    void SetUp() override {
+        test::shell("touch " + server->folder + "/data/standby.signal");
+        pg_ctl("restart");
+    }
+    static void pg_ctl(const std::string& action) {
+        test::shell(
+            fmt::format("{0}/pg_ctl -D {1}/data -l {1}/log -w {2}", test::server_programs(), server->folder, action));
+    }
+};
+
+TEST_F(RealStandbyProbe, StatusMessageIsDeliveredBetweenSpacedProbes) {
+    auto standby = node("p1");
+    standby.min_interval = never;
+    start({standby}, 30s);
+    until(Reach::accepting);
+    prober_->await_candidate(*NodeName::make("p2"));
+    for (const std::string message : {"second", "third"}) {
+        prober_->say(message);
+        prober_->kick();
+        wait_for_statement("/* " + message + " */ ");
+    }
+    EXPECT_EQ(looks_.size(), 1U);
+}
+
+TEST_F(RealStandbyProbe, HistoryNeedsNoReplicationLogin) {
+    pg_ctl("promote");
+    start({node("p1")}, 30s);
+    until(Reach::accepting);
+    EXPECT_FALSE(p1().history) << "the role may neither replicate nor read files";
+
+    test::shell("psql -X -U postgres -h " + server->folder +
+                " -c 'GRANT EXECUTE ON FUNCTION pg_stat_file(text, boolean),"
+                " pg_read_binary_file(text, bigint, bigint, boolean) TO pgcm' -c 'SELECT pg_reload_conf()'");
+    until([&] {
+        prober_->kick();
+        return p1().history.has_value();
+    });
+    const auto history = p1().history.value_or(std::vector<TimelineSwitch>{});
+    ASSERT_EQ(history.size(), 1U);
+    EXPECT_EQ(history.front().timeline, Timeline{1});
+    EXPECT_EQ(to_string(history.front().end), ask("SELECT pg_last_wal_replay_lsn()"));
 }
 
 }  // namespace
