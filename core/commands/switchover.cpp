@@ -21,6 +21,7 @@
 #include "postgres/role_settings.hpp"
 #include "server/databases.hpp"
 #include "server/prepare_switchover.hpp"
+#include "server/prewarm.hpp"
 #include "server/server_connection.hpp"
 
 namespace pgcm::commands {
@@ -224,6 +225,7 @@ class SwitchoverCommand {
         if (alone->single() != "t")
             co_return fail(ErrorCode::busy, "another switchover is under way", "retry when it has finished");
         begin_phase();
+        const auto warmed = co_await warm_target();
         const auto prepared = co_await server::prepare_switchover(writer, target, to_, options_.lasts);
         if (!prepared) co_return fail(ended(prepared.error()));
         co_await wait_for_other_standbys();
@@ -235,7 +237,7 @@ class SwitchoverCommand {
         if (auto submitted = co_await stored.submit(std::move(text)); !submitted)
             co_return fail(ended(submitted.error()));
         const auto until = clock_.now() + options_.lasts;
-        next(*prepared);
+        next(warmed + (warmed.empty() || prepared->empty() ? "" : "; ") + *prepared);
         const operation::AgentRequest::Poll poll = [&] { return poll_stop(old, until); };
         if (auto gone = co_await stored.await(look_interval, poll); !gone) co_return fail(ended(gone.error()));
         writer.session().close();
@@ -250,6 +252,13 @@ class SwitchoverCommand {
         co_await wait_for_alerts_to_clear(config_, answer_.view);
         next("");
         co_return Result<void>{};
+    }
+
+    // In a session of its own, which a read that hangs may leave unusable.
+    asio::awaitable<std::string> warm_target() {
+        auto primary = config_.reach(*config_.find(from_));
+        auto target = peer(to_, options_.lasts);
+        co_return co_await server::prewarm(std::move(primary), target, observer_.resolver(), options_.lasts);
     }
 
     // With sync.strict the promotion and its first commit need other standbys too. One that fails here may not be

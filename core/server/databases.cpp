@@ -21,22 +21,33 @@ SELECT encode(replace(datname, '\', '\\')::bytea, 'hex'), oid,
     co_return databases;
 }
 
-asio::awaitable<std::string> databases_with_unlogged_tables(postgres::Conninfo primary, postgres::Resolver& resolver) {
+asio::awaitable<std::vector<DatabaseAnswer>> ask_each_database(postgres::Conninfo primary, postgres::Resolver& resolver,
+                                                               std::string_view sql, BootTime deadline) {
     constexpr milliseconds timeout = 2s;
     const SystemClock clock;
-    const auto deadline = clock.now() + 2 * timeout;
     const auto executor = co_await asio::this_coro::executor;
     ServerConnection server{executor, resolver, primary, "the primary", timeout};
     const auto databases = co_await site_databases(server);
 
-    std::string names;
+    std::vector<DatabaseAnswer> answers;
     for (const auto& database : databases.value_or(std::vector<Database>{})) {
         if (!database.admits_us || clock.now() > deadline) continue;
         ServerConnection there{executor, resolver, primary.set("dbname", database.name), database.name, timeout};
-        const auto found =
-            co_await there.ask("SELECT FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' LIMIT 1");
-        if (found && !found->rows.empty()) names += (names.empty() ? "" : ", ") + database.name;
+        std::string query{sql};
+        auto table = co_await there.ask(std::move(query));
+        if (table) answers.push_back({database.name, std::move(*table)});
     }
+    co_return answers;
+}
+
+asio::awaitable<std::string> databases_with_unlogged_tables(postgres::Conninfo primary, postgres::Resolver& resolver) {
+    constexpr std::string_view sql = "SELECT FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' LIMIT 1";
+    const auto deadline = SystemClock{}.now() + 4s;
+    const auto answers = co_await ask_each_database(std::move(primary), resolver, sql, deadline);
+
+    std::string names;
+    for (const auto& [database, table] : answers)
+        if (!table.rows.empty()) names += (names.empty() ? "" : ", ") + database;
     co_return names;
 }
 

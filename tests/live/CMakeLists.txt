@@ -31,7 +31,7 @@ pgcm_live_files(default quickstart defaults bootstrap_schema)
 
 pgcm_live_files(production applications bootstrap guarantee readiness second_primary settings site_settings smart_shutdown
     switchover_cascade switchover_outage untrusted_role)
-pgcm_live_files(production state_directory without_systemd NEEDS root)
+pgcm_live_files(production prewarm state_directory without_systemd NEEDS root)
 
 pgcm_live_files(wal blocked_replay forked_segment slot_names slow_rejoin stale_walsender standby_start)
 # Its other class needs a newer server, and is in the group versions.
@@ -268,3 +268,4 @@ pgcm_live_label(uses:sshd ansible production)
 pgcm_live_label(uses:patroni http from_patroni_two from_patroni_three from_patroni_site debian13_from_patroni)
 # Directories have other sizes in memory than on ext4, and a seed compares sizes.
 pgcm_live_label(disk upgrade_methods upgrade_writes)
+pgcm_live_label(disk prewarm)  # a file in memory cannot leave the cache
