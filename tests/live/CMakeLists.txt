@@ -44,7 +44,7 @@ set_tests_properties(live_slow_archive PROPERTIES TIMEOUT 1560)  # each case set
 pgcm_live_files(liveness old_promises repair resume slot_copies stuck_server)
 set(mixed_releases NEEDS hosts COMMAND ${PGCM_PYTHON} -B ${live}/mixed_releases_test.py)
 pgcm_live_test(mixed_releases GROUP liveness ${mixed_releases} MixedReleases Downgrade)
-pgcm_live_test(latest_release GROUP backup ${mixed_releases} LatestRelease)
+pgcm_live_test(latest_release GROUP backup ${mixed_releases} LatestRelease LatestReleaseUnderLoad)
 
 pgcm_live_files(unlisted unlisted_faults NEEDS root)
 

@@ -6,6 +6,7 @@ import time
 from clients import Clients, overlap
 from debian import DebianCluster
 from manual import Procedures, blocks
+from pooled_hosts import PooledHosts
 from releases import LAST_OF_0_1, LATEST, released_package
 from restoring import Restoring
 from scenario import Scenario, main
@@ -13,15 +14,18 @@ from upgrade_test import runs_installed_program, upgrade
 from waiting import until
 
 
-def released_cluster(commit, **options):
+def with_release(commit, cluster_type):
     package = released_package(commit)  # before any host runs, because it may compile
 
-    class Released(DebianCluster):
+    class Released(cluster_type):
         def install_pgcm(self):
             for node in self:
                 node.machine.install(package)
+    return Released
 
-    cluster = Released(bare=True, **options)
+
+def released_cluster(commit, **options):
+    cluster = with_release(commit, DebianCluster)(bare=True, **options)
     cluster.init_and_join()
     return cluster
 
@@ -108,6 +112,53 @@ class LatestRelease(Restoring, Scenario):
         with Clients(self.cluster, patience=15, login_timeout=1) as clients:
             fail_over(self.cluster, clients)
         wait_for_rows(self.cluster, clients)
+
+
+class LatestReleaseUnderLoad(Restoring, Scenario):
+    pgcm = staticmethod(LatestRelease.pgcm)
+
+    def make_cluster(self):
+        return with_release(LATEST, PooledHosts)()
+
+    def upgrade_unnoticed(self, node):
+        """It also becomes the primary, and takes a backup."""
+        with self.cluster.pgbench(10, 100) as bench:
+            upgrade(node)
+            self.assertTrue(runs_installed_program(node), node.log())
+            if self.cluster.wait_healthy() is not node:
+                self.pgcm(node, "switchover", "--yes", "--to", node.name).expect(0)
+            self.cluster.wait_healthy()
+            self.pgcm(node, "backup", "now").expect(0)
+            bench.wait_rows()
+        bench.assert_unharmed(self)
+
+    def fail_over_behind_pooler(self):
+        old, began = self.cluster.wait_healthy(), time.monotonic()
+        with Clients(self.cluster, patience=15, login_timeout=1) as clients:
+            clients.wait_rows(20, old)
+            old.machine.power_off()
+            clients.wait_rows(20, self.cluster.wait_primary(old))
+            with self.cluster.pgbench(10, 100) as bench:  # it begins to commit while the host is dead
+                old.machine.boot()
+                self.cluster.healthy(120)
+            bench.assert_unharmed(self)
+        wait_for_rows(self.cluster, clients)
+        self.assertEqual(overlap(clients.rows), 0, clients.story(began))
+
+    def test_rolling_upgrade_with_backups_a_pooler_and_failovers(self):
+        first = self.cluster.wait_healthy()
+        first.shell("install -d -o postgres /srv/backup").expect(0)  # all hosts share /srv
+        self.pgcm(first, "backup", "setup", "--yes", "--repository", "/srv/backup").expect(0)
+        for name in ("p2", "p3"):
+            self.upgrade_unnoticed(self.cluster[name])
+            self.assertEqual(len({row["agent_version"] for row in self.cluster.status(first)["nodes"]}), 2)
+            self.fail_over_behind_pooler()
+            target = self.write(name)
+        self.write("discarded")
+        self.upgrade_unnoticed(self.cluster["p1"])
+
+        self.restore("--to", target)  # from a backup and an archive that both releases have written
+        self.assert_notes(["p2", "p3"])
 
 
 class Downgrade(Procedures):
