@@ -213,7 +213,7 @@ milliseconds election_interval(const DecisionContext& context, BootTime urgent_u
     const bool is_shutting_down = target != nullptr && primary != nullptr && receives_from(*target, *primary);
     // A turn costs more in a large cluster. There, nodes whose promise already counts must not slow down the others.
     const auto nodes = std::ssize(policy.nodes);
-    const auto interval = at_once * std::max<std::int64_t>(decision.says.reached ? nodes - 2 : nodes / 2, 1);
+    const auto interval = at_once * std::max<std::int64_t>(decision.says.reached ? nodes - 2 : (nodes - 1) / 2, 1);
     return is_shutting_down ? 3 * at_once : interval;
 }
 
