@@ -19,7 +19,7 @@ from host_image import BUILD, RELEASE, package
 from processes import Output, arguments_of, run, signal_all
 from systemd_host import Host, inner_pid
 
-VERSION = (subprocess.run([f"{SERVER}/postgres", "--version"], check=True, text=True, capture_output=True).stdout.split()[2].split(".")[0]
+VERSION = (re.search(r"\d+", subprocess.check_output([f"{SERVER}/postgres", "--version"], text=True))[0]
            if SERVER else RELEASE.postgres)
 OTHER_SERVER = SERVER and not SERVER.startswith(f"/usr/lib/postgresql/{RELEASE.postgres}/")  # than that of the image
 MAIN = f"{VERSION}/main"
