@@ -254,11 +254,14 @@ class SwitchoverCommand {
         co_return Result<void>{};
     }
 
-    // In a session of its own, which a read that hangs may leave unusable.
+    // In a session of its own, which a read that hangs may leave unusable. A long --timeout is meant for replay:
+    // whoever switches over may be leaving a failing host.
     asio::awaitable<std::string> warm_target() {
+        constexpr milliseconds longest_warming{10'000};
+        const auto duration = std::min(options_.lasts, longest_warming);
         auto primary = config_.reach(*config_.find(from_));
-        auto target = peer(to_, options_.lasts);
-        co_return co_await server::prewarm(std::move(primary), target, observer_.resolver(), options_.lasts);
+        auto target = peer(to_, duration);
+        co_return co_await server::prewarm(std::move(primary), target, observer_.resolver(), duration);
     }
 
     // With sync.strict the promotion and its first commit need other standbys too. One that fails here may not be

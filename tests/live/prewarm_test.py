@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """A switchover reads the primary's busiest relations into the target's cache. Needs root, and /tmp on a disk."""
+import os
 import shutil
 
 from local_cluster import LocalCluster
@@ -96,6 +97,17 @@ class Prewarm(Scenario):
         self.assertEqual(cached_share(second), 1)
         self.set_cache_size("DEFAULT")
         ask(in_shop(self.target), "DROP TABLE large", 60)
+
+    def test_read_that_hangs_does_not_use_up_a_long_timeout(self):
+        file = self.files["warm"]
+        kept = file.rename(file.with_suffix(".kept"))
+        os.mkfifo(file, 0o644)
+        try:
+            self.assertRegex(self.switch_over("--timeout", "1h"), "read 45 MiB .* and no more")
+        finally:
+            os.close(os.open(file, os.O_RDWR))  # releases the backend
+            kept.replace(file)
+        self.assertIs(self.cluster.healthy(), self.target)
 
     def test_switchover_needs_no_privilege_for_it(self):
         ask({**self.primary.superuser, "dbname": "pgcm"}, f"REVOKE EXECUTE ON {READ_FILE} FROM pgcm", 20)
