@@ -24,7 +24,8 @@ COMPARED = ("etc", "var/lib/pgcm", "var/lib/postgresql")
 # The server recovers its own directories from the WAL, which the rows show. The agent refills its reserve, and
 # makes its scratch directories anew.
 NOT_ENTERED = re.compile(r"base|global|pg_[a-z_]+|log|reserve|restore|test-start\..*")
-VOLATILE = re.compile(r".*\.(log|ndjson|lock|pid|opts|pgcm-tmp)|lease\.json")  # a lease ends with its boot
+# A lease ends with its boot. The archive may be read into a temporary file at any moment.
+VOLATILE = re.compile(r".*\.(log|ndjson|lock|pid|opts|pgcm-tmp)|lease\.json|pgsql_tmp\.pgcm-restored")
 
 
 def contents_of(path):
