@@ -293,6 +293,10 @@ void start_former_primary(DecisionContext& context) {
     if (serving.size() > 1) return context.say(Rule::many_primaries, {}, {{"count", std::ssize(serving)}});
     if (const auto* primary = leader(context)) return return_to(context, *primary);
     if (serving.size() == 1) {
+        // Its votes may be on witnesses that this agent has not probed yet.
+        if (const auto unseen = std::ranges::find(view.witnesses, Reach::unknown, &Observation::reach);
+            unseen != view.witnesses.end())
+            return context.say(Rule::observation_stale, unseen->node);
         // It has slept, or somebody promoted it by hand, and its agent stops it. Until then nobody serves beside it.
         context.say(Rule::primary_without_lease, serving.front()->node);
         if (!has_lease(context)) context.act(ActionKind::start_as_standby, local.node);
