@@ -55,6 +55,11 @@ bool has_logical(const Observation& node, const std::string& name) {
            std::ranges::any_of(slots, [&](const Slot& slot) { return !slot.physical && slot.name == name; });
 }
 
+bool is_unready_failover_slot(const Observation& node, const std::string& name) {
+    return std::ranges::any_of(node.failover_slots,
+                               [&](const FailoverSlot& slot) { return slot.name == name && !slot.ready; });
+}
+
 // The operator has asked for these to outlive a failover. A copy is temporary until the primary's slot has passed it.
 std::optional<Alert> unready_failover_slots(const Observation& primary, const View& view,
                                             const std::optional<NodeName>& target) {
@@ -113,6 +118,7 @@ class Assessment {
             if (!copies && node.role == Role::primary && !other_system(node, system_)) {
                 if (node.read_only.value_or(false)) raise(AlertCode::writes_refused, Severity::critical, node.node);
                 synchronous(node);
+                invalidated_failover_slots(node);
             }
             if (!node.sqlstate.empty()) lets_nobody_in(node);
             if (node.inventory) inventory(node);
@@ -265,10 +271,16 @@ class Assessment {
         raise(AlertCode::wraparound, left < few ? Severity::critical : Severity::warning, node.node, std::move(facts));
     }
 
+    void invalidated_failover_slots(const Observation& primary) {
+        for (const auto& slot : primary.failover_slots)
+            if (!slot.ready) raise(AlertCode::slot_lost, Severity::warning, primary.node, {{"slot", slot.name}});
+    }
+
     void inventory(const Observation& node) {
         if (node.inventory->wraparound && node.role == Role::primary) wraparound(node, *node.inventory->wraparound);
         for (const auto& slot : node.inventory->slots.value_or(std::vector<Slot>{})) {
             if (is_current_slot_copy(slot, node, view_, policy_, limits_.retained_bytes)) continue;
+            if (node.role == Role::primary && is_unready_failover_slot(node, slot.name)) continue;  // has its alert
             if (slot.wal_status == "lost")
                 raise(AlertCode::slot_lost, Severity::warning, node.node, {{"slot", slot.name}});
             else if (const bool much = slot.retained_bytes.value_or(0) > limits_.retained_bytes;

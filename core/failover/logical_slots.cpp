@@ -23,9 +23,10 @@ std::vector<std::string> own_slots(const Observation& node) {
 
 std::string slots_missed(const Observation& primary, const Observation& standby) {
     std::string missed;
-    for (const auto& name : own_slots(primary)) {
-        const auto slot = std::ranges::find(standby.failover_slots, name, &FailoverSlot::name);
-        if (slot == standby.failover_slots.end() || !slot->synced || !slot->ready) add_name(missed, name);
+    for (const auto& original : primary.failover_slots) {
+        if (!original.ready) continue;  // invalidated: no copy of it will ever be usable
+        const auto copy = std::ranges::find(standby.failover_slots, original.name, &FailoverSlot::name);
+        if (copy == standby.failover_slots.end() || !copy->synced || !copy->ready) add_name(missed, original.name);
     }
     return missed;
 }

@@ -313,8 +313,8 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
      "the slot {slot|of a standby} on {node|a node} retains {retained_bytes|a lot} of WAL; start its consumer, drop it "
      "with pg_drop_replication_slot(), or set max_slot_wal_keep_size"},
     {AlertCode::slot_lost,
-     "the slot {slot|of a standby} on {node|a node} was invalidated, because its WAL was removed; re-clone its standby "
-     "with `pgcm rebuild`"},
+     "the slot {slot|of a consumer} on {node|a node} was invalidated; run `pgcm rebuild` for a standby, or drop it and "
+     "resynchronize its consumer"},
     {AlertCode::wal_grows,
      "pg_wal on {node|a node} has grown[ to {wal_bytes}][ in {wal_files} files]; check pg_stat_archiver, "
      "pg_replication_slots and the free space"},

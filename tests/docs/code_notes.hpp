@@ -47,7 +47,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
      {"warning or notice",
       "More than {retained}. A notice for any inactive slot that is not pgcm's, or is a former primary's logical slot. "
       "Needs --inventory."}},
-    {AlertCode::slot_lost, {"warning", "Needs --inventory."}},
+    {AlertCode::slot_lost, {"warning", "Needs --inventory, except for failover slots."}},
     {AlertCode::wal_grows, {"warning", "Beyond {wal}. Needs --inventory."}},
     {AlertCode::clock_skew, {"warning", "By {skew} or more from this host's."}},
     {AlertCode::missing_grant, {"notice or warning", "A warning for primary_conninfo, which can delay a failover."}},
@@ -68,7 +68,7 @@ inline const std::map<AlertCode, AlertNote> alert_notes{
     {AlertCode::disk_full,
      {"warning or critical",
       "Less than 1 GiB and less than 5 % is free for the data or pg_wal. Critical below 16 MiB."}},
-    {AlertCode::logical_slots_missing, {"warning or notice", "Needs --inventory."}},
+    {AlertCode::logical_slots_missing, {"warning or notice", "The notice needs --inventory."}},
     {AlertCode::agent_missing,
      {"warning",
       "Silent for 10 s, or for 3 * (scan_period + probe_timeout) if that is longer. Not raised in a cluster "

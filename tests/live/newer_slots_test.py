@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Slots that PostgreSQL invalidates or reserves. IdleTimeout needs 18 and ReservedSlot 19: see tests/live/matrix."""
+"""Slots that PostgreSQL invalidates or reserves. All classes but ReplacedSlot need 18 or 19: see tests/live/matrix."""
 import time
 
 from archive_gap_test import SLOT, LostHost
@@ -39,6 +39,28 @@ class ReplacedSlot(LostHost):
             time.sleep(3)  # for the standbys' agents to act on it
             self.replay_all()
         self.assert_complete(self.lose_primary(), backlog)
+
+
+class InvalidFailoverSlot(Scenario):
+    def make_cluster(self):
+        return ArchivingCluster(3, wal_level="logical", idle_replication_slot_timeout="10s")
+
+    def test_it_is_reported_as_lost_and_does_not_block_a_switchover(self):
+        old, new, _ = self.cluster.ready()
+        old.sql("SELECT pg_create_logical_replication_slot('abandoned', 'test_decoding', failover => true)", 20)
+
+        def is_invalidated():
+            old.sql("CHECKPOINT", 20)
+            return slots_of(old)["abandoned"] == "idle_timeout"
+        until("the invalidation", is_invalidated, 60)
+        for flags in ([], ["--inventory"]):
+            alerts = self.cluster.pgcm(old, "status", "--json", *flags).expect(3).json["alerts"]
+            self.assertEqual([(alert["code"], alert["facts"]) for alert in alerts
+                              if (alert["node"], alert["severity"]) == (old.name, "warning")],
+                             [("slot_lost", {"slot": "abandoned"})])
+
+        self.cluster.pgcm(old, "switchover", "--to", new.name, "--yes").expect(0)
+        self.assertIs(self.cluster.replicating(), new)
 
 
 class ReservedSlot(Scenario):

@@ -257,6 +257,34 @@ TEST(Assess, what_a_new_client_meets) {
     EXPECT_EQ(assess(pair.view, pair.policy).front().severity, Severity::warning);
 }
 
+TEST(Assess, invalidated_failover_slot_is_lost_rather_than_missing) {
+    Pair pair;
+    pair.a().failover_slots = {{"orders", false, true}};
+    pair.b().failover_slots = {{"orders", true, false}};
+    EXPECT_FALSE(pair.raises(AlertCode::slot_lost));
+    EXPECT_TRUE(pair.raises(AlertCode::logical_slots_missing));
+    pair.a().failover_slots[0].ready = false;
+    EXPECT_TRUE(pair.raises(AlertCode::slot_lost));
+    EXPECT_FALSE(pair.raises(AlertCode::logical_slots_missing));
+}
+
+TEST(Assess, each_lost_slot_has_one_alert) {
+    Pair pair;
+    for (auto& node : pair.view.nodes) {
+        node.failover_slots = {{"orders", false, false}, {"lost_since_the_probe", false, true}};
+        node.inventory.emplace().slots.emplace();
+        for (const auto* name : {"orders", "lost_since_the_probe", "plain", "other"})
+            node.inventory->slots->push_back({name, false, false, {}, {}, "lost"});
+    }
+    const auto alerts = assess(pair.view, pair.policy, pair.limits);
+    for (const auto& node : pair.view.nodes) {
+        const auto is_lost_here = [&](const Alert& alert) {
+            return alert.code == AlertCode::slot_lost && alert.node == node.node;
+        };
+        EXPECT_EQ(std::ranges::count_if(alerts, is_lost_here), 4) << node.node.str();
+    }
+}
+
 TEST(Assess, logical_slots_that_a_standby_has_not) {
     Pair pair;
     const Slot sub{"sub", false, true, {}, 10, {}}, feeds_b{"pgcm_b", true, true, {}, 10, {}};

@@ -68,6 +68,8 @@ TEST(LogicalSlots, are_missed_until_a_subscriber_could_go_on) {
     copies.clear();
     cluster.view.nodes[0].failover_slots.push_back({"bills", false, true});
     EXPECT_EQ(missed(), "orders, bills");
+    cluster.view.nodes[0].failover_slots[0].ready = false;
+    EXPECT_EQ(missed(), "bills") << "the subscriber of an invalidated slot has stopped already";
 }
 
 }  // namespace
