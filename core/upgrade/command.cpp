@@ -8,6 +8,7 @@
 #include "output/units.hpp"
 #include "upgrade/coordinator.hpp"
 #include "upgrade/method.hpp"
+#include "upgrade/participant.hpp"
 #include "upgrade/steps.hpp"
 #include "upgrade/workers.hpp"
 
@@ -195,10 +196,12 @@ class UpgradeCommand : operation::Command {
         if (!record.is_old_copy_spent) return {};
         const auto* keeper = cluster_.probe().find(record.keeper);
         if (keeper != nullptr && (keeper->reach == Reach::accepting || keeper->reach == Reach::refused)) return {};
+        if (source_of_old_data(cluster_.view(), record) != nullptr) return {};
         return fail(ErrorCode::refused,
                     fmt::format("cannot roll back: only {} has the old version's data, and does not answer",
                                 record.keeper.str()),
-                    "start its host; if it is lost, keep the new version");
+                    "start its host; if it is lost, abandon first on a node that has not linked, or else keep the new "
+                    "version, on each host: pgcm upgrade --abandon");
     }
 
     std::string restore_text(const States& states) const {

@@ -148,8 +148,10 @@ Result<void> UpgradeCoordinator::await_commits() {
 // After a rollback, the agents point the standbys at the primary.
 bool UpgradeCoordinator::is_back(const Observation& node) const {
     if (major_version_of(node) != target().version) return false;
-    return !goes_forward() || node.role == Role::primary ||
-           node.wal_receiver.value_or(WalReceiver{}).status == "streaming";
+    if (node.role == Role::primary) return true;
+    // After a power loss, a copy that runs but is not recorded needs a primary, whose election would need that copy.
+    if (!shows(postgres::held_session, node.node) || shows(copying_session, node.node)) return false;
+    return !goes_forward() || node.wal_receiver.value_or(WalReceiver{}).status == "streaming";
 }
 
 Detail UpgradeCoordinator::await_standbys() {

@@ -6,6 +6,9 @@
 
 namespace pgcm::upgrade {
 
+// A participant's session, like postgres::held_session: its record does not say yet that its copy is complete.
+inline constexpr std::string_view copying_session = "pgcm-fills/";
+
 // 0: it does not answer.
 inline int major_version_of(const Observation& node) {
     return node.server_version.value_or(0) / 10000;

@@ -291,22 +291,19 @@ Result<void> UpgradeHost::close_record() {
 
 // The keeper may have been elected since it left the upgrade.
 Result<void> UpgradeHost::restore_from_keeper() {
-    const auto runs_old_version = [&](const View& view) {
-        const auto* keeper = view.find(record_.keeper);
-        return keeper != nullptr && major_version_of(*keeper) == record_.old_copy.version;
-    };
-    if (!cluster_.wait_until(5s, runs_old_version))
+    if (!cluster_.wait_until(5s, [&](const View& view) { return source_of_old_data(view, record_) != nullptr; }))
         return fail(fmt::format("only {} has the old version's data, and does not run it", record_.keeper.str()),
                     "on its host: pgcm upgrade --rollback --abandon");
+    const auto source = source_of_old_data(cluster_.view(), record_)->node;
 
     // A clone has only what its source has replayed, and may be promoted at once.
     const auto has_replayed_all = [&](const View& view) {
-        const auto& keeper = *view.find(record_.keeper);
-        return keeper.role == Role::primary || (position(keeper) && keeper.replayed >= position(keeper));
+        const auto& server = *view.find(source);
+        return server.role == Role::primary || (position(server) && server.replayed >= position(server));
     };
     if (!cluster_.wait_until(config_.command_timeout, has_replayed_all))
-        return fail(record_.keeper.str() + " has not yet replayed all WAL of the old version");
-    return restore_old_copy(record_.keeper, cluster_.view().find(record_.keeper)->role == Role::standby);
+        return fail(source.str() + " has not yet replayed all WAL of the old version");
+    return restore_old_copy(source, cluster_.view().find(source)->role == Role::standby);
 }
 
 Result<void> UpgradeHost::abandon() {

@@ -11,11 +11,25 @@ const Copy* UpgradeParticipant::served_copy() const {
     return major_version_of(coordinator()) == record_.new_copy.version ? &record_.new_copy : &record_.old_copy;
 }
 
+void UpgradeParticipant::show_whether_copying(bool is_copying) {
+    if (is_copying)
+        show(copying_session);
+    else if (has_session(coordinator(), operation::session_of(copying_session, *config().local)))
+        hide(copying_session);
+}
+
 Result<void> UpgradeParticipant::follow_coordinator() {
-    if (auto held = hold(); !held) return held;
     const auto* served = served_copy();
-    if (served == &record_.new_copy && !record_.is_cloned) return clone();
-    if (served == &record_.old_copy && record_.is_old_copy_spent) return restore_old_copy();
+    const bool needs_new_copy = served == &record_.new_copy && !record_.is_cloned;
+    const bool needs_old_copy = served == &record_.old_copy && record_.is_old_copy_spent;
+    // Before the session of the hold, which alone tells the coordinator that this copy is complete.
+    show_whether_copying(needs_new_copy || needs_old_copy || !is_complete());
+    if (auto held = hold(); !held) return held;
+
+    if (needs_new_copy) return clone();
+    // A majority may have been released without this node, and have replaced the coordinator since.
+    if (needs_old_copy)
+        return cluster_.primary().and_then([this](const NodeName& primary) { return restore_old_copy(primary); });
     if (served != nullptr) return select(*served).and_then([this] { return start(); });
 
     // Without a running server, the keeper could not be asked for its old copy.
@@ -33,6 +47,16 @@ bool UpgradeParticipant::may_leave() const {
                                   (planned.step == name_of(Kind::hold) || planned.step == name_of(Kind::stop));
     const bool has_its_version = served_copy() == (is_on_new_copy() ? &record_.new_copy : &record_.old_copy);
     return operation::has_acting_agent(coordinator()) && has_its_version && is_complete() && !is_about_to_stop;
+}
+
+const Observation* source_of_old_data(const View& view, const UpgradeRecord& record) {
+    const Observation* source = nullptr;
+    for (const auto& node : view.nodes) {
+        if (major_version_of(node) != record.old_copy.version) continue;
+        if (node.node == record.keeper) return &node;
+        if (operation::has_acting_agent(node)) source = &node;  // one that is still held may yet link its files
+    }
+    return source;
 }
 
 void Abandonment::apply_to(State& state) const {

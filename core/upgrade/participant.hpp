@@ -17,7 +17,7 @@ class UpgradeParticipant : public operation::Participant {
     virtual Result<void> start() = 0;
     // May return before is_cloned is set, to wait for its turn.
     virtual Result<void> clone() = 0;
-    virtual Result<void> restore_old_copy() = 0;
+    virtual Result<void> restore_old_copy(const NodeName& primary) = 0;
 
     UpgradeRecord& record_;
 
@@ -26,8 +26,13 @@ class UpgradeParticipant : public operation::Participant {
     bool may_leave() const override;
 
     const Copy* served_copy() const;
+    void show_whether_copying(bool is_copying);
     bool is_complete() const { return is_on_new_copy() ? record_.is_cloned : !record_.is_old_copy_spent; }
 };
+
+// What a node with a spent old copy can clone: the keeper, or else a node that has left the operation with the old
+// version. Null if none of them runs that version.
+const Observation* source_of_old_data(const View& view, const UpgradeRecord& record);
 
 struct Abandonment {
     bool keeps_new_copy = false;

@@ -13,6 +13,7 @@ const std::vector<Variant> variants{
     {OperationKind::upgrade, Layout::three},      {OperationKind::upgrade, Layout::linked},
     {OperationKind::upgrade, Layout::loose},      {OperationKind::upgrade, Layout::witnessed},
     {OperationKind::rollback, Layout::three},     {OperationKind::rollback, Layout::linked},
+    {OperationKind::upgrade, Layout::kept},       {OperationKind::rollback, Layout::kept},
     {OperationKind::restore, Layout::three},      {OperationKind::restore, Layout::absent},
     {OperationKind::restore, Layout::loose},      {OperationKind::restore, Layout::witnessed},
     {OperationKind::restore, Layout::five},       {OperationKind::rollback, Layout::five},
@@ -72,6 +73,9 @@ TEST(KnownOperationWorlds, Hold) {
         {{rollback, Layout::linked}, "a standbys save", Mishap::dead_host},  // its unseen term overruled the successor
         {{rollback, Layout::three}, "a start start", Mishap::dead_host},     // it returned with the other version
         {{upgrade, Layout::linked}, "a standbys save", Mishap::dead_host},   // the keeper gave up a running copy
+        {{rollback, Layout::kept}, "a release release_agent", Mishap::blackout},  // no standby had recorded its copy
+        {{upgrade, Layout::kept}, "a release release_agent", Mishap::blackout},
+        {{upgrade, Layout::kept}, "c serve save", Mishap::dead_peer},  // c would clone only the lost keeper
         {{restore, Layout::loose}, "b release_new save", Mishap::blackout},
         {{restore, Layout::witnessed}, "a release_new save", Mishap::dead_host},
         {{restore, Layout::witnessed}, "b release_new end", Mishap::dead_peer},  // its locks outbid the candidate

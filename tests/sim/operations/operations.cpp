@@ -101,9 +101,10 @@ void Operations::enlist(int node, const operation::PlannedOperation& operation) 
     record.old_copy.version = old_version;
     record.new_copy.version = new_version;
     record.is_committed = record.is_released = record.goes_back = false;
-    if (layout != Layout::linked) return;
-    record.methods = {{"a", FileTransfer::link}, {"b", FileTransfer::link}};
-    record.keeper = node_name(2);
+    if (layout != Layout::linked && layout != Layout::kept) return;
+    record.keeper = node_name(layout == Layout::kept ? 0 : 2);
+    for (int other = 0; other < world.nodes(); ++other)
+        if (node_name(other) != record.keeper) record.methods[name_of_host(other)] = FileTransfer::link;
 }
 
 void Operations::run(Mishaps mishaps) {
@@ -137,7 +138,11 @@ LocalRequest Operations::way_to_abandon(int node) {
 
     const auto command = std::get<std::string>(advice->value);
     world.note("on " + name_of_host(node) + ": " + command);
-    const bool rolls_back = command.find("--rollback") != std::string::npos;
+    // If only the dead host has the old data, the command refuses, and its hint is to keep the new version.
+    bool is_old_data_left = false;
+    for (int other = 0; other < world.nodes(); ++other)
+        is_old_data_left |= other != dead_ && !host(other).upgrade.is_old_copy_spent;
+    const bool rolls_back = command.find("--rollback") != std::string::npos && is_old_data_left;
     is_abandoned_ = true;
     is_way_back_requested_ |= rolls_back;
     return rolls_back ? LocalRequest::abandon_to_old : LocalRequest::abandon;

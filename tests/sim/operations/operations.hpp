@@ -18,6 +18,7 @@ using operation::OperationState;
 enum class Layout {
     three,      // strict nodes
     linked,     // of which a and b link their files in an upgrade, and c is the keeper
+    kept,       // of which b and c link, and a is the keeper
     absent,     // of which c is down when a restore begins, and boots during it
     loose,      // without sync.strict
     witnessed,  // two nodes and a witness

@@ -44,14 +44,22 @@ class UpgradingHost : public SimulatedHost {
         world.kill_server(node);
         become_standby(world.server(source), source);
         disk.is_old_copy_corrupt = record.is_old_copy_spent = false;
-        return start(true).and_then([this] { return save(); });
+        return start(true).and_then([this] { return finish_copy(); });
+    }
+
+    // The server runs already, and the record does not know of that yet.
+    Result<void> finish_copy() {
+        return task("apply_access", 600ms).and_then([this] { return save(); });
     }
 
     Result<void> abandon() override {
         const auto& new_copy = server.upgraded ? server : disk.other_copy;
         const auto plan = plan_abandonment(*this, record, server.upgraded, !new_copy.rewinding);
         auto done = hold_agent().and_then([&] { return select(plan.keeps_new_copy); });
-        if (done && !server.upgraded && record.is_old_copy_spent) done = restore_old_copy(number_of(record.keeper));
+        if (done && !server.upgraded && record.is_old_copy_spent) {
+            const auto* source = source_of_old_data(probe(), record);
+            done = source == nullptr ? fail("nobody runs the old version") : restore_old_copy(number_of(source->node));
+        }
         if (done) plan.apply_to(operations.agent(node).disk.state);
         return done.and_then([this] { return start(server.standby_signal); }).and_then([this] { return end(); });
     }
@@ -156,7 +164,11 @@ class UpgradingStandby : public upgrade::UpgradeParticipant {
     bool is_on_new_copy() const override { return at_.server.upgraded; }
     Result<void> select(const upgrade::Copy& copy) override { return at_.select(&copy == &record_.new_copy); }
     Result<void> start() override { return at_.start(at_.server.standby_signal); }
-    Result<void> restore_old_copy() override { return at_.restore_old_copy(0); }
+
+    Result<void> restore_old_copy(const NodeName& primary) override {
+        if (!at_.world.server(number_of(primary)).primary) return fail("the source is a standby");
+        return at_.restore_old_copy(number_of(primary));
+    }
 
     Result<void> clone() override {
         if (!is_on_new_copy()) {
@@ -164,16 +176,19 @@ class UpgradingStandby : public upgrade::UpgradeParticipant {
             copy.upgraded = copy.rewinding = true;
         }
         if (auto done = at_.select(true).and_then([this] { return at_.task("clone", 200ms); }); !done) return done;
-        const auto& source = at_.world.server(0);
-        if (!at_.answers(0) || !source.upgraded) return fail("the source does not run the new version");
+        cluster_.probe();
+        const auto primary = cluster_.primary().map([](const NodeName& name) { return number_of(name); });
+        if (!primary) return fail(primary.error());
+        const auto& source = at_.world.server(*primary);
+        if (!at_.answers(*primary) || !source.upgraded) return fail("the source does not run the new version");
         at_.world.kill_server(at_.node);
-        at_.become_standby(source, 0);
+        at_.become_standby(source, *primary);
         record_.is_old_copy_spent = at_.links();
         if (auto started = at_.save().and_then([this] { return at_.start(true); }); !started) return started;
         if (!cluster_.wait_until(2s, [this](const View&) { return local().wal_receiver.has_value(); }))
             return fail("it does not stream");
         record_.is_cloned = true;
-        return at_.save();
+        return at_.finish_copy();
     }
 
     UpgradingHost& at_;

@@ -236,6 +236,14 @@ TEST_F(UpgradingPrimary, NeedsAMajorityOfVotersBack) {
     EXPECT_EQ(step(Kind::standbys), "600s [done: still waiting for b, c]");
 }
 
+TEST_F(UpgradingPrimary, CountsOnlyStandbysThatHaveRecordedTheirCopy) {
+    record.goes_back = true;
+    node("a").sessions = {"pgcm-holds/c"};
+    EXPECT_EQ(step(Kind::standbys), "20s [done: still waiting for b]");
+    show("a", "pgcm-fills/c");
+    EXPECT_EQ(step(Kind::standbys), "20s [failed: still waiting for b, c]");
+}
+
 TEST_F(UpgradingPrimary, NeedsNoStreamAfterARollback) {
     record.goes_back = true;
     node("b").wal_receiver.reset();
@@ -286,7 +294,9 @@ struct UpgradeStandbyTasks : upgrade::UpgradeParticipant {
     }
     Result<void> start() override { return script.call("start"); }
     Result<void> clone() override { return script.call("clone"); }
-    Result<void> restore_old_copy() override { return script.call("restore_old"); }
+    Result<void> restore_old_copy(const NodeName& primary) override {
+        return script.call("restore_old_from_" + primary.str());
+    }
 
     UpgradeScript& script;
     bool is_new = false;
@@ -344,13 +354,40 @@ TEST_F(UpgradingStandby, RunsTheVersionThatTheCoordinatorServes) {
     up("a", Role::primary, 17);
     EXPECT_EQ(iteration(), "pgcm-holds/b start");
     show("a", postgres::serving_session);
-    EXPECT_EQ(iteration(), "pgcm-holds/b clone");
-    record.is_cloned = record.is_old_copy_spent = true;
+    EXPECT_EQ(iteration(), "pgcm-fills/b pgcm-holds/b clone");
+    record.is_cloned = record.is_old_copy_spent = tasks.is_new = true;
     EXPECT_EQ(iteration(), "pgcm-holds/b select_17 start");
     up("a", Role::primary, 15);
-    EXPECT_EQ(iteration(), "pgcm-holds/b restore_old");
+    EXPECT_EQ(iteration(), "pgcm-fills/b pgcm-holds/b restore_old_from_a");
     record.is_old_copy_spent = false;
     EXPECT_EQ(iteration(), "pgcm-holds/b select_15 start");
+}
+
+TEST_F(UpgradingStandby, ShowsThatItCopiesUntilItsRecordIsComplete) {
+    tasks.is_new = true;
+    EXPECT_EQ(iteration(), "pgcm-fills/b pgcm-holds/b");
+    show("a", "pgcm-fills/b");
+    record.is_cloned = true;
+    EXPECT_EQ(iteration(), "close pgcm-holds/b start");
+}
+
+TEST_F(UpgradingStandby, RestoresItsOldCopyFromTheCoordinatorsSuccessor) {
+    record.is_old_copy_spent = true;
+    up("a", Role::standby);
+    acts("a");
+    EXPECT_EQ(iteration().find("restore_old"), std::string::npos) << "nothing is erased without a source";
+    up("c", Role::primary);
+    EXPECT_EQ(iteration(), "pgcm-fills/b pgcm-holds/b restore_old_from_c");
+}
+
+TEST_F(UpgradingStandby, GetsTheOldDataFromTheKeeperOrFromANodeThatHasLeft) {
+    record.keeper = named("a");
+    acts("c");
+    EXPECT_EQ(source_of_old_data(seen, record), &node("a"));
+    down("a");
+    EXPECT_EQ(source_of_old_data(seen, record), &node("c"));
+    up("c", Role::standby, 17);
+    EXPECT_EQ(source_of_old_data(seen, record), nullptr);
 }
 
 TEST_F(UpgradingStandby, TheKeeperOffersItsOldCopy) {
