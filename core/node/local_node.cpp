@@ -221,7 +221,7 @@ class LocalExecutor final : public ActionExecutor {
 
     // To spare the primary: a standby that streams from it, copies first.
     std::optional<postgres::Conninfo> copied_standby(const View& view) const {
-        if (auto near = local_node_.standby_in_passive_site(view)) return near;
+        if (auto nearby = local_node_.standby_in_passive_site(view)) return nearby;
         if (config_.server.source == CloneSource::primary) return std::nullopt;
         const auto serving = primaries(view, cluster_system(view));
         std::optional<postgres::Conninfo> found;
