@@ -47,6 +47,10 @@ bool Operations::is_settled() {
 
 // The standstills that the manual lists.
 bool Operations::needs_host(int dead) {
+    // It was promoted and went on alone, so a promotion of the other would lose its commits.
+    if (layout == Layout::witnessed && world.server(dead).timeline > world.server(1 - dead).timeline &&
+        world.server(dead).sync_names.empty())
+        return true;
     // Neither of two nodes can go on alone until the third voter has a sync record of the new data.
     if (layout == Layout::witnessed) return world.server(0).lineage != 0 || host(0).upgrade.has_new_data;
     return layout == Layout::linked && dead == 2 && !world.server(0).upgraded && host(0).upgrade.is_old_copy_spent;
