@@ -150,7 +150,7 @@ class UpgradeCommand : operation::Command {
         const auto record = running_record();
         if (!record) return fail(record.error());
         if (!to_old_version) return Command::abandon(*record, LocalRequest::abandon, "");
-        if (const auto possible = check_keeper_answers(*record); !possible) return fail(possible.error());
+        if (const auto possible = check_old_data_is_available(*record); !possible) return fail(possible.error());
         // A standby cannot know whether another one has confirmed commits of the new version.
         const bool may_lose_writes = record->has_new_data || record->coordinator != config().local;
         return Command::abandon(*record, LocalRequest::abandon_to_old,
@@ -192,7 +192,7 @@ class UpgradeCommand : operation::Command {
     }
 
     // Otherwise this node would stop the only copy that it can run. A keeper that still copies has no server.
-    Result<void> check_keeper_answers(const UpgradeRecord& record) {
+    Result<void> check_old_data_is_available(const UpgradeRecord& record) {
         if (!record.is_old_copy_spent) return {};
         const auto* keeper = cluster_.probe().find(record.keeper);
         if (keeper != nullptr && (keeper->reach == Reach::accepting || keeper->reach == Reach::refused)) return {};
@@ -205,15 +205,21 @@ class UpgradeCommand : operation::Command {
     }
 
     std::string restore_text(const States& states) const {
-        std::string names;
-        for (const auto& state : states)
-            if (is_spent(state)) names += (names.empty() ? "" : ", ") + state.first.str();
+        const auto nodes_with = [&](const char* flag) {
+            std::string list;
+            for (const auto& [node, state] : states)
+                if (state.value(flag, false)) list += (list.empty() ? "" : ", ") + node.str();
+            return list;
+        };
+        const auto names = nodes_with("old_copy_spent");
         if (names.empty()) return "";
 
         auto text = fmt::format("\nThe old data of {} was linked, and is cloned again.", names);
         if (is_spent(*states.find(primary())))
             text += fmt::format(" Writes stop until the primary has its clone; a switchover to {} first avoids that.",
                                 states.at(primary()).value("keeper", ""));
+        if (const auto full = nodes_with("must_delete_new_copy"); !full.empty())
+            text += fmt::format("\nFor lack of space, {} will have NO DATA while cloning. Take a backup first.", full);
         return text;
     }
 
@@ -260,7 +266,7 @@ class UpgradeCommand : operation::Command {
                 "run this on that host; if it is lost, run `pgcm upgrade --rollback --abandon` on each other one");
         if (record->operation.kind != OperationKind::upgrade || record->is_released)
             return fail(ErrorCode::busy, record->operation.title + " is about to end", "pgcm operation --wait");
-        if (auto possible = check_keeper_answers(*record); !possible) return fail(possible.error());
+        if (auto possible = check_old_data_is_available(*record); !possible) return fail(possible.error());
 
         auto operation =
             operation::new_operation(OperationKind::rollback, fmt::format("rollback to {}", record->old_copy.version));

@@ -173,6 +173,10 @@ Result<void> UpgradeHost::empty_old_copy() const {
     return remove_file(data_dir + "/PG_VERSION");
 }
 
+bool UpgradeHost::must_delete_new_copy() const {
+    return record_.is_old_copy_spent && !has_space_for_second(record_.new_copy);
+}
+
 Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_standby) {
     if (config_.find(source) == nullptr)
         return fail(source.str() + " has the old version's data, and is no longer a node");
@@ -191,7 +195,7 @@ Result<void> UpgradeHost::restore_old_copy(const NodeName& source, bool is_stand
     if (!done) return done;
 
     // The operator has given up its writes, and the keeper has a new copy of its own.
-    if (!has_space_for_second(record_.new_copy))
+    if (must_delete_new_copy())
         if (done = remove(record_.new_copy); !done) return done;
 
     if (const auto cloned = block_on(clone_from(config_, source, is_standby)); !cloned) return fail(cloned.error());
@@ -290,7 +294,7 @@ Result<void> UpgradeHost::close_record() {
 }
 
 // The keeper may have been elected since it left the upgrade.
-Result<void> UpgradeHost::restore_from_keeper() {
+Result<void> UpgradeHost::restore_from_any_source() {
     if (!cluster_.wait_until(5s, [&](const View& view) { return source_of_old_data(view, record_) != nullptr; }))
         return fail(fmt::format("only {} has the old version's data, and does not run it", record_.keeper.str()),
                     "on its host: pgcm upgrade --rollback --abandon");
@@ -312,7 +316,7 @@ Result<void> UpgradeHost::abandon() {
     auto done =
         hold_agent().and_then([&] { return select(plan.keeps_new_copy ? record_.new_copy : record_.old_copy); });
     if (done) done = kill(unused());
-    if (done && &current() == &record_.old_copy && record_.is_old_copy_spent) done = restore_from_keeper();
+    if (done && &current() == &record_.old_copy && record_.is_old_copy_spent) done = restore_from_any_source();
     if (done) done = amend_state(config_.state_dir, plan);
     if (done) done = start(is_standby());
     return done.and_then([this] { return end(); });

@@ -32,8 +32,10 @@ class UpgradeHost final : public operation::WorkerHost {
     Result<void> enable_old_copy() const;
     // Replaces a spent copy by a clone of that node's, which runs the old version, and starts it as a standby.
     Result<void> restore_old_copy(const NodeName& source, bool is_standby);
-    // Error: also, the keeper has not started its old copy within a few seconds.
-    Result<void> restore_from_keeper();
+    // The same from source_of_old_data(). Error: also, there is none within a few seconds.
+    Result<void> restore_from_any_source();
+    // There is no space for that clone beside the new copy.
+    bool must_delete_new_copy() const;
     // Stops the other copy. The agent's state belongs to that copy, and is deleted.
     Result<void> select(const Copy& copy);
     // Keeps what a server uses, and mounted file systems. Error: refused, for current().

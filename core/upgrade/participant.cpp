@@ -1,5 +1,6 @@
 #include "upgrade/participant.hpp"
 #include "failover/promises.hpp"
+#include "failover/sync_names.hpp"
 
 namespace pgcm::upgrade {
 
@@ -11,11 +12,52 @@ const Copy* UpgradeParticipant::served_copy() const {
     return major_version_of(coordinator()) == record_.new_copy.version ? &record_.new_copy : &record_.old_copy;
 }
 
-void UpgradeParticipant::show_whether_copying(bool is_copying) {
-    if (is_copying)
-        show(copying_session);
-    else if (has_session(coordinator(), operation::session_of(copying_session, *config().local)))
-        hide(copying_session);
+Result<void> UpgradeParticipant::show_whether_copying(bool is_copying) {
+    const auto session = operation::session_of(copying_session, *config().local);
+    if (coordinator().reach != Reach::accepting) return {};
+    if (is_copying) return cluster_.open_session(record_.coordinator, session);
+    if (has_session(coordinator(), session)) hide(copying_session);
+    return {};
+}
+
+// Time for each standby before this one to show that it has begun. Those that commits wait for come first.
+milliseconds UpgradeParticipant::head_start_of_others() const {
+    const auto& policy = config().policy;
+    const auto rank_of = [&](const NodeName& node) {
+        return std::pair{!failover::may_be_waited_for(node, record_.coordinator, policy), node};
+    };
+    const auto is_earlier = [&](const Observation& node) {
+        return node.node != record_.coordinator && rank_of(node.node) < rank_of(local().node);
+    };
+    return 5s * std::ranges::count_if(cluster_.view().nodes, is_earlier);
+}
+
+// If all standbys deleted their new copies at once, the loss of the primary's host would leave no data at all.
+bool UpgradeParticipant::is_turn_to_delete() const {
+    const auto& nodes = cluster_.view().nodes;
+    const auto has_old_data = [this](const Observation& node) {
+        return major_version_of(node) == record_.old_copy.version;
+    };
+    const auto has_no_data = [this](const Observation& node) {
+        return has_session(coordinator(), operation::session_of(postgres::unseeded_session, node.node));
+    };
+    if (std::ranges::count_if(nodes, has_old_data) >= 2) return true;
+    return cluster_.clock().now() >= *lacks_space_since_ + head_start_of_others() &&
+           std::ranges::none_of(nodes, has_no_data);
+}
+
+Result<void> UpgradeParticipant::restore_in_turn(const NodeName& primary) {
+    if (!lacks_space_since_) {
+        if (!must_delete_new_copy()) return restore_old_copy(primary);
+        lacks_space_since_ = cluster_.clock().now();
+    }
+    if (!is_turn_to_delete()) return {};
+
+    // Only for one attempt, so that a clone that always fails does not keep the others, and the commits, waiting.
+    show(postgres::unseeded_session);
+    auto restored = restore_old_copy(primary);
+    hide(postgres::unseeded_session);
+    return restored;
 }
 
 Result<void> UpgradeParticipant::follow_coordinator() {
@@ -23,13 +65,14 @@ Result<void> UpgradeParticipant::follow_coordinator() {
     const bool needs_new_copy = served == &record_.new_copy && !record_.is_cloned;
     const bool needs_old_copy = served == &record_.old_copy && record_.is_old_copy_spent;
     // Before the session of the hold, which alone tells the coordinator that this copy is complete.
-    show_whether_copying(needs_new_copy || needs_old_copy || !is_complete());
+    if (auto shown = show_whether_copying(needs_new_copy || needs_old_copy || !is_complete()); !shown)
+        return host_.hold_agent().and_then([&] { return shown; });
     if (auto held = hold(); !held) return held;
 
     if (needs_new_copy) return clone();
     // A majority may have been released without this node, and have replaced the coordinator since.
     if (needs_old_copy)
-        return cluster_.primary().and_then([this](const NodeName& primary) { return restore_old_copy(primary); });
+        return cluster_.primary().and_then([this](const NodeName& primary) { return restore_in_turn(primary); });
     if (served != nullptr) return select(*served).and_then([this] { return start(); });
 
     // Without a running server, the keeper could not be asked for its old copy.

@@ -18,6 +18,8 @@ class UpgradeParticipant : public operation::Participant {
     // May return before is_cloned is set, to wait for its turn.
     virtual Result<void> clone() = 0;
     virtual Result<void> restore_old_copy(const NodeName& primary) = 0;
+    // For lack of space, restore_old_copy() would begin with that.
+    virtual bool must_delete_new_copy() const = 0;
 
     UpgradeRecord& record_;
 
@@ -26,8 +28,13 @@ class UpgradeParticipant : public operation::Participant {
     bool may_leave() const override;
 
     const Copy* served_copy() const;
-    void show_whether_copying(bool is_copying);
+    Result<void> show_whether_copying(bool is_copying);
+    milliseconds head_start_of_others() const;
+    bool is_turn_to_delete() const;
+    Result<void> restore_in_turn(const NodeName& primary);
     bool is_complete() const { return is_on_new_copy() ? record_.is_cloned : !record_.is_old_copy_spent; }
+
+    std::optional<BootTime> lacks_space_since_;
 };
 
 // What a node with a spent old copy can clone: the keeper, or else a node that has left the operation with the old

@@ -20,6 +20,7 @@ class ParticipantTasks final : public UpgradeParticipant {
     bool is_on_new_copy() const override { return &copies_.current() == &record_.new_copy; }
     Result<void> select(const Copy& copy) override { return copies_.select(copy); }
     Result<void> restore_old_copy(const NodeName& primary) override { return copies_.restore_old_copy(primary, false); }
+    bool must_delete_new_copy() const override { return copies_.must_delete_new_copy(); }
 
     // What the restartpoint writes while pg_upgrade runs, the shutdown of this server need not.
     void prepare_shutdown() {

@@ -96,7 +96,7 @@ Result<void> PrimaryTasks::restore_old_copy() {
         return false;
     });
     cluster_.close_session(record_.keeper, postgres::old_copy_session);
-    return copies_.restore_from_keeper();
+    return copies_.restore_from_any_source();
 }
 
 Result<void> PrimaryTasks::select_copy() {

@@ -52,6 +52,7 @@ class OrderHandler {
                 {"unused_data_dir", host.unused().paths.data_dir},
                 {"has_unused_copy", exists(host.unused().paths.data_dir + "/PG_VERSION").value_or(false)},
                 {"old_copy_spent", record_->is_old_copy_spent},
+                {"must_delete_new_copy", host.must_delete_new_copy()},
                 {"basebackup_obstacle", basebackup_obstacle(record_->old_copy)},
                 {"keeper", record_->keeper.str()},
                 {"stopped_at", record_->stopped_at ? format_time(*record_->stopped_at) : ""}};

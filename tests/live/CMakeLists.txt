@@ -100,6 +100,7 @@ pgcm_planned_test(rollback_power hosts upgrade_power PowerLoss.test_rollback)
 
 set(group upgrade_sites)
 pgcm_planned_test(upgrade_methods root upgrade_methods Methods)
+pgcm_planned_test(upgrade_little_space root upgrade_methods LittleSpace)
 pgcm_planned_test(upgrade_two_nodes root upgrade_methods TwoNodes)
 pgcm_planned_test(upgrade_writes root upgrade_methods Writes)
 pgcm_planned_test(upgrade_failover_slot root upgrade_methods FailoverSlot)

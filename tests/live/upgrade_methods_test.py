@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from newer_servers import bin_dir
 from processes import run
@@ -235,6 +236,37 @@ class Methods(UpgradeScenario):
         self.cluster.start_agents(first)
         self.upgrade("--rollback", "--abandon", node=first).expect(0)
         self.assert_all_have(before, 15)
+
+
+class LittleSpace(UpgradeScenario):
+    def test_a_second_host_has_data_throughout_a_rollback(self):
+        self.mount_memory(self.cluster.dir, "6g")
+        first = self.found()
+        first.sql("CREATE TABLE large AS SELECT repeat('x', 1000) FROM generate_series(1, 200000); CHECKPOINT", 120)
+        self.complete()
+        old = {node: node.data for node in self.cluster}
+        self.to_17().expect(0)
+        self.settle()
+        self.cluster.pgcm(first, "switchover", "--to", "p3", "--yes").expect(0)
+        self.settle()
+        self.assertNotIn("NO DATA", self.upgrade("--rollback", "--dry-run").expect(0).err)
+        for node in self.cluster:  # the nodes share the disk, so a sparse relation makes each new copy too large
+            run("truncate", "--size=6G", node.data / "base/1/99999").expect(0)
+            shutil.chown(node.data / "base/1/99999", self.cluster.owner)
+
+        def has_data(node):
+            return any((data / "global/pg_control").exists() for data in (node.data, old[node]))
+
+        counts = set()
+        with ThreadPoolExecutor() as pool:
+            rollback = pool.submit(self.upgrade, "--rollback")
+            until("the rollback ends", lambda: counts.add(sum(map(has_data, self.cluster))) or rollback.done(), 330)
+        self.assertEqual(counts, {2, 3})
+        self.assertIn("p1, p2 will have NO DATA", rollback.result().expect(0).err)
+        self.settle()
+        self.upgrade("--finish").expect(0)
+        for node in self.cluster:
+            self.assertEqual((node.data, node.value("SELECT count(*) FROM large", 30)), (old[node], 200000))
 
 
 class TwoNodes(UpgradeScenario):

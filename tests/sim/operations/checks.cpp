@@ -5,6 +5,9 @@
 namespace pgcm::sim {
 
 void Operations::check_holds() {
+    most_hosts_without_data =
+        std::max(most_hosts_without_data, std::ranges::count_if(hosts_, &OperationHost::has_no_data));
+
     const auto& coordinator = host(0);
     if (!world.host(0).held) return;
     require(coordinator.needs_worker, "an agent stays held without a worker");

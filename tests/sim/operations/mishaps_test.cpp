@@ -84,6 +84,26 @@ TEST(KnownOperationWorlds, Hold) {
         EXPECT_EQ(std::ranges::count(play(variant, {{point, mishap}}), point), 1) << point << " is not reached";
 }
 
+TEST(KnownOperationWorlds, StandbysWithoutSpaceRollBackInTurn) {
+    const auto roll_back = [](const Mishaps& mishaps) {
+        Operations operations{OperationKind::rollback, Layout::kept, 1};
+        operations.host(1).lacks_space = operations.host(2).lacks_space = true;
+        try {
+            operations.run(mishaps);
+        } catch (const Violation& violation) {
+            ADD_FAILURE() << violation.what;
+        }
+        return std::pair{operations.points, operations.most_hosts_without_data};
+    };
+    const auto [points, without_data] = roll_back({});
+    EXPECT_EQ(without_data, 1);
+    for (const auto& point : points)
+        for (const auto mishap : {Mishap::kill, Mishap::error, Mishap::power_cut, Mishap::blackout}) {
+            SCOPED_TRACE(point + ": " + std::string{name_of(mishap)});
+            if (point.ends_with("restore_old_copy")) roll_back({{point, mishap}});
+        }
+}
+
 TEST_P(OperationWorlds, Sample) {
     play_every(10);
 }

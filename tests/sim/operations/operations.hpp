@@ -50,6 +50,8 @@ struct OperationHost {
     backup::RestoreRecord restore;
     Server other_copy;  // the unused one of an upgrade, or the kept one of a restore
     bool is_old_copy_corrupt = false, has_restored_copy = false, has_swapped = false;
+    // For a clone beside its new copy, which a rollback therefore deletes first.
+    bool lacks_space = false, has_no_data = false;
 
     std::shared_ptr<WorkerProcess> worker;
     Time started_at{-1h};
@@ -66,6 +68,7 @@ class Operations {
     // To its end, with an operator who follows the manual. Throws Violation.
     void run(Mishaps mishaps = {});
     std::vector<Point> points;  // that were reached, in order
+    std::ptrdiff_t most_hosts_without_data = 0;
     // What the coordinator has stored last.
     operation::PlannedOperation result;
 

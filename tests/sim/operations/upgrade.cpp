@@ -39,11 +39,13 @@ class UpgradingHost : public SimulatedHost {
     bool runs_old_version(int other) const { return answers(other) && !world.server(other).upgraded; }
 
     Result<void> restore_old_copy(int source) {
-        if (auto done = select(false).and_then([this] { return task("restore_old_copy", 300ms); }); !done) return done;
+        if (auto selected = select(false); !selected) return selected;
+        if (std::exchange(disk.lacks_space, false)) disk.has_no_data = true;
+        if (auto done = task("restore_old_copy", disk.has_no_data ? 8s : 300ms); !done) return done;
         if (!runs_old_version(source)) return fail("the source does not run the old version");
         world.kill_server(node);
         become_standby(world.server(source), source);
-        disk.is_old_copy_corrupt = record.is_old_copy_spent = false;
+        disk.has_no_data = disk.is_old_copy_corrupt = record.is_old_copy_spent = false;
         return start(true).and_then([this] { return finish_copy(); });
     }
 
@@ -164,6 +166,7 @@ class UpgradingStandby : public upgrade::UpgradeParticipant {
     bool is_on_new_copy() const override { return at_.server.upgraded; }
     Result<void> select(const upgrade::Copy& copy) override { return at_.select(&copy == &record_.new_copy); }
     Result<void> start() override { return at_.start(at_.server.standby_signal); }
+    bool must_delete_new_copy() const override { return at_.disk.lacks_space; }
 
     Result<void> restore_old_copy(const NodeName& primary) override {
         if (!at_.world.server(number_of(primary)).primary) return fail("the source is a standby");

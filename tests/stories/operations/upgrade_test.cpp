@@ -297,9 +297,10 @@ struct UpgradeStandbyTasks : upgrade::UpgradeParticipant {
     Result<void> restore_old_copy(const NodeName& primary) override {
         return script.call("restore_old_from_" + primary.str());
     }
+    bool must_delete_new_copy() const override { return lacks_space; }
 
     UpgradeScript& script;
-    bool is_new = false;
+    bool is_new = false, lacks_space = false;
 };
 
 struct UpgradingStandby : testing::Test, UpgradeScript {
@@ -369,6 +370,47 @@ TEST_F(UpgradingStandby, ShowsThatItCopiesUntilItsRecordIsComplete) {
     show("a", "pgcm-fills/b");
     record.is_cloned = true;
     EXPECT_EQ(iteration(), "close pgcm-holds/b start");
+}
+
+TEST_F(UpgradingStandby, CopiesNothingUnlessItCanShowThat) {
+    up("a", Role::primary, 17);
+    show("a", postgres::serving_session);
+    failing = {"pgcm-fills/b"};
+    held = false;
+    EXPECT_EQ(iteration(), "pgcm-fills/b hold 2s (pgcm-fills/b failed)");
+}
+
+struct StandbyWithoutSpace : UpgradingStandby {
+    StandbyWithoutSpace() {
+        record.is_cloned = record.is_old_copy_spent = tasks.is_new = tasks.lacks_space = true;
+        show("a", postgres::serving_session);
+        up("b", Role::standby, 17);
+        up("c", Role::standby, 17);
+    }
+    const std::string waits = "pgcm-fills/b pgcm-holds/b", restores = waits + " pgcm-fetch/b restore_old_from_a close";
+};
+
+TEST_F(StandbyWithoutSpace, BeginsAtOnceIfItIsTheFirst) {
+    EXPECT_EQ(iteration(), restores);
+}
+
+TEST_F(StandbyWithoutSpace, GivesASynchronousStandbyAHeadStart) {
+    settings.policy.nodes.at(1).synchronous = false;
+    EXPECT_EQ(iteration(), waits);
+    EXPECT_EQ(iteration(), restores);
+}
+
+TEST_F(StandbyWithoutSpace, KeepsItsCopyUntilAnotherStandbyHasOneAgain) {
+    show("a", "pgcm-fetch/c");
+    EXPECT_EQ(iteration(), waits);
+    EXPECT_EQ(iteration(), waits);
+    up("c", Role::standby, 15);
+    EXPECT_EQ(iteration(), restores);
+}
+
+TEST_F(StandbyWithoutSpace, GivesUpItsTurnIfTheCloneFails) {
+    failing = {"restore_old_from_a"};
+    EXPECT_EQ(iteration(), restores + " 2s (restore_old_from_a failed)");
 }
 
 TEST_F(UpgradingStandby, RestoresItsOldCopyFromTheCoordinatorsSuccessor) {
