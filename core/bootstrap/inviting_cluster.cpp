@@ -17,6 +17,9 @@
 namespace pgcm::bootstrap {
 namespace {
 
+// An agent notices an invitation at its next poll, and until then may write pg_hba.conf without the entry for it.
+constexpr milliseconds invitation_entry_timeout = 8s;
+
 constexpr std::string_view invitation_sql = R"(
 SELECT sealed, (SELECT substr(c, length('pgcm.members=') + 1) FROM pg_roles, unnest(rolconfig) c
                  WHERE rolname = 'pgcm' AND starts_with(c, 'pgcm.members='))
@@ -134,7 +137,7 @@ Result<InvitingCluster> contact_cluster(const std::string& member, const std::st
     const auto address = parse_member(member);
     if (!address) return fail(address.error());
     const auto login = invited_login(*address, code);
-    const auto result = node::query({}, login, std::string{invitation_sql});
+    const auto result = query_once_admitted({}, login, std::string{invitation_sql}, invitation_entry_timeout);
 
     // SQLSTATE class 28 is a failed authentication.
     const bool is_rejected = result ? result->rows.empty() : result.error().sqlstate.starts_with("28");

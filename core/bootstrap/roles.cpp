@@ -35,18 +35,6 @@ Conninfo login_of(const std::string& role, Conninfo conninfo) {
     return conninfo.set("replication", role == "replicator" ? "true" : "");
 }
 
-// A change of pg_hba.conf takes effect some time after it was requested.
-postgres::Answer<Table> log_in_once_admitted(const HostServer& local, const Conninfo& conninfo, milliseconds timeout) {
-    const SystemClock clock;
-    const auto deadline = clock.now() + timeout;
-    for (;;) {
-        auto session = query(local, conninfo, "");
-        const bool is_rejected = !session && session.error().sqlstate == no_hba_entry;
-        if (!is_rejected || clock.now() >= deadline) return session;
-        std::this_thread::sleep_for(500ms);
-    }
-}
-
 Error login_error(const HostServer& local, const config::Node& node, const Conninfo& login,
                   const postgres::Failure& failure) {
     const auto role = login.get("user").value_or("");
@@ -63,6 +51,18 @@ Error login_error(const HostServer& local, const config::Node& node, const Conni
 }
 
 }  // namespace
+
+postgres::Answer<Table> query_once_admitted(const HostServer& local, const Conninfo& conninfo, const std::string& sql,
+                                            milliseconds timeout) {
+    const SystemClock clock;
+    const auto deadline = clock.now() + timeout;
+    for (;;) {
+        auto answer = query(local, conninfo, sql);
+        const bool is_rejected = !answer && answer.error().sqlstate == no_hba_entry;
+        if (!is_rejected || clock.now() >= deadline) return answer;
+        std::this_thread::sleep_for(500ms);
+    }
+}
 
 Result<RolePlan> plan_roles(const HostServer& server, const std::set<std::string>& hosts) {
     const auto passfile = read_passfile(server);
@@ -119,7 +119,7 @@ Result<void> test_local_logins(const HostServer& server, const config::Node& nod
 
     for (const auto& login :
          {login_of("pgcm", config::local_reach(node)), login_of("pgcm", network), login_of("replicator", network)})
-        if (const auto session = log_in_once_admitted(server, login, reload_timeout); !session)
+        if (const auto session = query_once_admitted(server, login, "", reload_timeout); !session)
             return fail(login_error(server, node, login, session.error()));
     return {};
 }
@@ -129,7 +129,7 @@ Result<bool> test_remote_logins(const HostServer& local, const config::Node& nod
     for (const std::string role : cluster_roles) {
         auto login = login_of(role, node.conninfo);
         if (passwords.contains(role)) login.set("password", passwords.at(role));
-        const auto session = log_in_once_admitted(local, login, admission_timeout);
+        const auto session = query_once_admitted(local, login, "", admission_timeout);
         if (session) continue;
 
         const auto& failure = session.error();

@@ -17,6 +17,10 @@ Result<RolePlan> plan_roles(const HostServer& server, const std::set<std::string
 // With the database pgcm, its schema, and the entries of the password file.
 Result<void> create_roles(const HostServer& server, const RolePlan& plan, const std::set<std::string>& hosts);
 
+// Repeats a login for which pg_hba.conf has no entry: a change takes effect some time after it was requested.
+postgres::Answer<Table> query_once_admitted(const HostServer& local, const Conninfo& conninfo, const std::string& sql,
+                                            milliseconds timeout);
+
 // Logs in to the local server in each way that the cluster needs: as pgcm through the socket, and as both roles at
 // `address`, as the other nodes will.
 Result<void> test_local_logins(const HostServer& server, const config::Node& node, const std::string& address);

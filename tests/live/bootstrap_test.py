@@ -2,6 +2,7 @@
 """`pgcm init` and `pgcm join` on servers that a site has configured before."""
 import shutil
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
 
@@ -160,6 +161,19 @@ class Bootstrap(Scenario):
         until("the invitation is erased", lambda: not ask(in_pgcm, "TABLE pgcm.invitation", 10))
         until("no node admits new hosts", lambda: not any(admitted(node, "pgcm_join") for node in self.cluster))
         self.assertIn("has expired", self.cluster.join(self.cluster.add_node(), line).expect(5).err)
+
+    def test_a_join_waits_for_the_entry_of_its_invitation(self):
+        self.existing_server()
+        line = self.cluster.init(self.first)
+        hba = self.first.data / "pg_hba.conf"  # as an agent writes it that has polled just before the invitation
+        hba.write_text("".join(entry for entry in hba.read_text().splitlines(True) if "pgcm_join" not in entry))
+        self.first.sql("SELECT pg_reload_conf()")
+
+        with ThreadPoolExecutor() as pool:
+            joined = pool.submit(self.cluster.join, self.cluster.add_node(), line)
+            until("a login is rejected", lambda: 'user "pgcm_join"' in self.first.server_log.read_text())
+            self.cluster.start_agents(self.first)
+        joined.result().expect(0)
 
     def test_a_join_stays_admitted_while_it_is_connected(self):
         self.grow(self.cluster.init(self.first))
