@@ -186,9 +186,10 @@ asio::awaitable<void> HostWatch::look(bool at_directory) {
     if (!latest_.disk_stalled) co_await look_at_disk();
 }
 
+// A server commits for a while on a disk that takes no new file, and until this test `status` calls it healthy.
 // More often while something is wrong.
 asio::awaitable<void> HostWatch::look_at_disk() {
-    constexpr milliseconds period = 30s, soon = 5s;
+    constexpr milliseconds period = 10s, soon = 5s;
     const bool is_wrong = is_suspected_ || latest_.disk_stalled || !latest_.disk_error.empty();
     if (!try_disk_ || (disk_tried_at_ && clock_.now() < *disk_tried_at_ + (is_wrong ? soon : period))) co_return;
     disk_tried_at_ = clock_.now();  // two tests at once would remove each other's file

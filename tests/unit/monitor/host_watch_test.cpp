@@ -54,5 +54,24 @@ TEST(HostWatch, believes_in_a_network_that_came_back_once_the_others_were_looked
     std::filesystem::remove_all(folder);
 }
 
+TEST(HostWatch, notices_an_unwritable_disk_under_a_server_that_still_commits) {
+    const config::Config config;
+    StoppedClock clock;
+    postgres::Resolver resolver;
+    server::DiskUse disk;
+    HostWatch host(config, clock, resolver, {}, {},
+                   [&]() -> asio::awaitable<Result<server::DiskUse>> { co_return disk; });
+    const auto error_after = [&](milliseconds time) {
+        clock.time += time;
+        asio::io_context io;
+        asio::co_spawn(io, host.look(false), asio::detached);
+        io.run();
+        return host.latest().disk_error;
+    };
+    EXPECT_EQ(error_after(0s), "");
+    disk.error = "No space left on device";
+    EXPECT_EQ(error_after(10s), disk.error);
+}
+
 }  // namespace
 }  // namespace pgcm::monitor
