@@ -391,6 +391,7 @@ struct StandbyWithoutSpace : UpgradingStandby {
 };
 
 TEST_F(StandbyWithoutSpace, BeginsAtOnceIfItIsTheFirst) {
+    for (auto& one : settings.policy.nodes) one.synchronous = false;
     EXPECT_EQ(iteration(), restores);
 }
 
