@@ -12,11 +12,15 @@ const Copy* UpgradeParticipant::served_copy() const {
     return major_version_of(coordinator()) == record_.new_copy.version ? &record_.new_copy : &record_.old_copy;
 }
 
-Result<void> UpgradeParticipant::show_whether_copying(bool is_copying) {
-    const auto session = operation::session_of(copying_session, *config().local);
+// For a session whose absence the others take for a complete copy.
+Result<void> UpgradeParticipant::show_or_fail(std::string_view prefix) {
     if (coordinator().reach != Reach::accepting) return {};
-    if (is_copying) return cluster_.open_session(record_.coordinator, session);
-    if (has_session(coordinator(), session)) hide(copying_session);
+    return cluster_.open_session(record_.coordinator, operation::session_of(prefix, *config().local));
+}
+
+Result<void> UpgradeParticipant::show_whether_copying(bool is_copying) {
+    if (is_copying) return show_or_fail(copying_session);
+    if (has_session(coordinator(), operation::session_of(copying_session, *config().local))) hide(copying_session);
     return {};
 }
 
@@ -54,7 +58,7 @@ Result<void> UpgradeParticipant::restore_in_turn(const NodeName& primary) {
     if (!is_turn_to_delete()) return {};
 
     // Only for one attempt, so that a clone that always fails does not keep the others, and the commits, waiting.
-    show(postgres::unseeded_session);
+    if (auto shown = show_or_fail(postgres::unseeded_session); !shown) return shown;
     auto restored = restore_old_copy(primary);
     hide(postgres::unseeded_session);
     return restored;

@@ -28,6 +28,7 @@ class UpgradeParticipant : public operation::Participant {
     bool may_leave() const override;
 
     const Copy* served_copy() const;
+    Result<void> show_or_fail(std::string_view prefix);
     Result<void> show_whether_copying(bool is_copying);
     milliseconds head_start_of_others() const;
     bool is_turn_to_delete() const;

@@ -409,6 +409,11 @@ TEST_F(StandbyWithoutSpace, KeepsItsCopyUntilAnotherStandbyHasOneAgain) {
     EXPECT_EQ(iteration(), restores);
 }
 
+TEST_F(StandbyWithoutSpace, KeepsItsCopyUnlessItCanShowItsTurn) {
+    failing = {"pgcm-fetch/b"};
+    EXPECT_EQ(iteration(), waits + " pgcm-fetch/b 2s (pgcm-fetch/b failed)");
+}
+
 TEST_F(StandbyWithoutSpace, GivesUpItsTurnIfTheCloneFails) {
     failing = {"restore_old_from_a"};
     EXPECT_EQ(iteration(), restores + " 2s (restore_old_from_a failed)");
