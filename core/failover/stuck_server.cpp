@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/service.hpp"
 
@@ -10,12 +11,18 @@ namespace {
 
 // TCP sends again within this time after a shorter outage. After a longer one it waits as long as the outage lasted.
 constexpr milliseconds longest_silence = 3s;
+// An ordinary `pg_ctl restart` is over sooner, and is not disturbed.
+constexpr milliseconds shutdown_patience = 3s;
 
 }  // namespace
 
 bool is_system_error(std::string_view sqlstate) {
     constexpr std::string_view system_error = "58", internal_error = "XX";
     return sqlstate.starts_with(system_error) || sqlstate.starts_with(internal_error);
+}
+
+bool reports_shutdown(const Observation& node) {
+    return node.sqlstate == cannot_connect_now && node.message.find("is shutting down") != std::string::npos;
 }
 
 bool is_stream_stalled(const Observation& local, const Observation& primary, const View& view) {
@@ -68,6 +75,9 @@ bool stop_stuck_server(DecisionContext& context) {
     const auto down_for = view.at - std::max(context.down_since(), state.local_started_at.value_or(BootTime{}));
     const bool standby_hangs = runs && local.reach == Reach::stalled && down_for >= policy.primary_start_timeout &&
                                view.host->directory_role == DataDirectoryRole::standby;
+    // It waits for a WAL sender or the archiver (FACTS.md 67). Without promises, a successor might need that WAL.
+    const bool shutdown_hangs = runs && reports_shutdown(local) && view.host->cluster_state == "shut down" &&
+                                state.by_promises && down_for >= shutdown_patience;
 
     std::string cause;
     if (runs && view.host->orphaned) {
@@ -77,6 +87,9 @@ bool stop_stuck_server(DecisionContext& context) {
         context.say(Rule::logins_fail, local.node, {{"sqlstate", local.sqlstate}, {"message", local.message}});
     } else if (standby_hangs) {
         context.say(Rule::standby_hangs, local.node, {{"since_ms", to_ms(down_for).count()}});
+    } else if (shutdown_hangs) {
+        context.say(Rule::local_process_runs, local.node,
+                    {{"reach", std::string(name_of(local.reach))}, {"message", local.message}});
     } else {
         return false;
     }

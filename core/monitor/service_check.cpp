@@ -53,10 +53,8 @@ void ServiceCheck::update(View& view) {
     }
     if (local.reach != Reach::accepting) {
         // A smart shutdown that began before this agent had a session never ends, because the other agents have theirs.
-        // Only the message tells it from a start. A primary may be in its shutdown checkpoint, and is left alone.
-        const bool shuts_down = local.sqlstate == failover::cannot_connect_now &&
-                                local.message.find("is shutting down") != std::string::npos;
-        if (shuts_down && view.host->directory_role == DataDirectoryRole::standby)
+        // A primary may be in its shutdown checkpoint, and is left alone.
+        if (failover::reports_shutdown(local) && view.host->directory_role == DataDirectoryRole::standby)
             local.sqlstate = failover::waits_for_clients;
         return;
     }

@@ -143,6 +143,8 @@ void Agent::looked(std::size_t target, BootTime asked, Came came, Observation se
             seen.reach = Reach::rejecting;
             seen.sqlstate = world_.server(static_cast<int>(target)).state == ServerState::up ? "53300" : "57P03";
             if (seen.sqlstate == "53300" && world_.server(static_cast<int>(target)).damaged) seen.sqlstate = "58P01";
+            if (world_.server(static_cast<int>(target)).state == ServerState::stopping)
+                seen.message = "the database system is shutting down";
             break;
         case Came::nothing: seen.reach = Reach::silent; break;
     }
@@ -184,6 +186,7 @@ void Agent::look_at_host() {
             seen.directory_role = server.standby_signal ? DataDirectoryRole::standby : DataDirectoryRole::primary;
             seen.timeline = server.timeline;
             seen.system_identifier = system_of(server);
+            if (server.shut_down && !server.standby_signal) seen.cluster_state = "shut down";
             // A short or a long crash recovery.
             seen.redo = server.shut_down || server.life % 3 == 0 ? lsn_of(0) : Lsn{};
             seen.rewinding = server.rewinding;

@@ -50,6 +50,12 @@ void World::jam_server(const Fault& fault, int node) {
     if (kind == FaultKind::fail_unnamed) s.fails = static_cast<Unnamed>(fault.other);
     if (s.fails == Unnamed::replicates)
         for (auto& other : servers) other.fails = s.fails;
+    if (kind == FaultKind::hang_shutdown) {
+        s.state = ServerState::stopping;
+        s.shut_down = true;
+        s.end_sessions();
+        closed_for_agents(node);
+    }
     if (kind != FaultKind::crash_postmaster) return;
     kill_server(node);
     s.orphaned = true;

@@ -63,6 +63,7 @@ enum class FaultKind {
     fail_promotions,       // for no reason that pgcm knows
     fail_inspections,      // the agent cannot see whether its server runs
     freeze_senders,        // the server sends no WAL until it is restarted
+    hang_shutdown,         // pg_ctl stop by hand, and after its checkpoint a WAL sender or the archiver does not end
     crash_promotions,      // the server exits whenever it ends its recovery
     leave_rejoin,          // a clone beside the running standby was interrupted, and its record stays
     reject_logins,         // the server admits no new session of the agent of `other`

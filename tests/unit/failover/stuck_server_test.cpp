@@ -115,6 +115,32 @@ TEST_F(StuckServer, AStandbyThatHangsIsRestarted) {
     EXPECT_FALSE(plans(ActionKind::stop));
 }
 
+TEST_F(StuckServer, AShutdownThatHangsAfterItsCheckpointIsEnded) {
+    lose(a(), Reach::silent);
+    hold_lease(5);
+    view.host->directory_role = DataDirectoryRole::primary;
+    view.host->cluster_state = "shut down";
+    go_down(Reach::rejecting, "57P03");
+    b().message = "the database system is shutting down";
+    pass(3s - 1ms);
+    EXPECT_FALSE(plans(ActionKind::stop));
+    pass(1ms);
+    EXPECT_TRUE(plans(ActionKind::stop) && says_rule(Rule::local_process_runs));
+
+    const auto stops_after = [&](const auto& change) {
+        const auto before = std::tuple{view, state};
+        change();
+        const bool stops = plans(ActionKind::stop);
+        std::tie(view, state) = before;
+        return stops;
+    };
+    EXPECT_FALSE(stops_after([&] { view.host->cluster_state = "shutting down"; }));
+    EXPECT_FALSE(stops_after([&] { view.host->process = Process::stopped; }));
+    EXPECT_FALSE(stops_after([&] { b().message = "the database system is starting up"; }));
+    EXPECT_FALSE(stops_after([&] { b().sqlstate = "53300"; }));
+    EXPECT_FALSE(stops_after([&] { state.by_promises = false; }));
+}
+
 TEST_F(StuckServer, AStreamThatDeliversNothingIsRestartedAfterASecondProbe) {
     stall_stream();
     a().took = 100ms;
