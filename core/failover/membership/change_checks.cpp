@@ -102,8 +102,8 @@ std::string with_protocol_version(std::string message) {
 std::string busy_agent(const Observation& primary, const Policy& policy) {
     // Its operation may wait for the commits that this change would release.
     if (policy.quorum != Quorum::majority || are_commits_held(primary)) return {};
-    const auto message = primary.rules.find(agent_session(primary.node));
-    if (message == primary.rules.end() || status_value(message->second, "busy").empty()) return {};
+    const auto session = agent_session(primary.node);
+    if (!primary.rules.contains(session) || status_value(primary.rules.at(session), "busy").empty()) return {};
     return "the agent of " + primary.node.str() + " is busy with an operation or a hook";
 }
 

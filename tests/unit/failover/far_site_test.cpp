@@ -78,6 +78,8 @@ TEST_F(DeadLink, HidesNoAgentOfTheOwnSite) {
     EXPECT_TRUE(has_agent(d(), view, policy));
     d().sessions->clear();
     EXPECT_FALSE(has_agent(d(), view, policy));
+    a().sessions = std::vector{agent_session(d().node)};
+    EXPECT_TRUE(has_agent(d(), view, policy)) << "only its own server refuses the agent";
 }
 
 }  // namespace
