@@ -134,7 +134,7 @@ Result<void> PlannedCoordinator::save() {
     };
     auto saved =
         find_primary().and_then([&](const NodeName& primary) { return cluster_.change_operation(primary, store); });
-    if (saved) has_heeded_cancellation_ = false;
+    has_heeded_cancellation_ = false;  // if the first save fails, this worker ends
     return saved;
 }
 
