@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "model/assert.hpp"
 #include "output/units.hpp"
 #include "postgres/timeline_history.hpp"

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "model/names.hpp"
 #include "output/units.hpp"
 #include "postgres/timeline_history.hpp"
 

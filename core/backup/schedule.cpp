@@ -1,5 +1,7 @@
 #include "backup/schedule.hpp"
 
+#include <algorithm>
+
 namespace pgcm::backup {
 
 static bool awaits_first_after_takeover(const ScheduleFacts& facts) {

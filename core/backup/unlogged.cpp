@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "backup/programs.hpp"
 #include "node/sql.hpp"
 #include "os/file_transfer.hpp"

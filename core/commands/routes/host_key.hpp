@@ -2,6 +2,8 @@
 // How a host without a node learns the next password of pgcm's role (PROTOCOL.md, "Routes"). The previous password must
 // not be enough for that, and the admin key would make that host a superuser. So it has a key and a role of its own,
 // which can read nothing but the password that `pgcm rotate` has encrypted with that key.
+#include <set>
+
 #include "operation/admin_client.hpp"
 #include "operation/blocking_cluster.hpp"
 
