@@ -158,7 +158,11 @@ class Life(Hosts):
         self.sh(p2, f"install -d -o postgres {place}/barman")
         self.sh(p2, f"{barman} receive-wal --create-slot main; (sudo -u postgres setsid barman receive-wal main >/dev/null 2>&1 &)")
         until("Barman receives WAL", lambda: self.sql(p1, "SELECT active FROM pg_replication_slots WHERE slot_name = 'barman'") == "t")
-        self.sh(p2, f"{barman} switch-wal --force --archive main && {barman} backup --wait main", seconds=60)
+        # On PostgreSQL 17, Barman also awaits the segment after the backup, which an idle primary does not fill.
+        switch_wal = "switch-wal --force --archive main"
+        for command in (switch_wal, "backup --immediate-checkpoint main", switch_wal, "check-backup main latest"):
+            self.sh(p2, f"{barman} {command}", seconds=60)
+        self.assertRegex(self.sh(p2, f"{barman} show-backup main latest").out, r"Status +: DONE")
         self.sql(p1, "INSERT INTO kept VALUES (3)")
         self.agent(p2, "demote --method barman --yes")
         self.assertEqual(self.sql(p2, "SELECT count(*) FROM kept"), "3")
