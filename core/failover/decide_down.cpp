@@ -247,18 +247,28 @@ void wait_as_standby(DecisionContext& context) {
     context.act(ActionKind::start_as_standby, context.local.node);
 }
 
+// The lease was given away, but no promotion has begun: the election may need the promise of this node.
+bool is_hand_over_stuck(const DecisionContext& context, BootTime began_at) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (!state.by_promises || has_lease(context) || view.at < began_at + policy.lease_ttl) return false;
+
+    return std::ranges::none_of(view.nodes, [&](const Observation& node) {
+        return word_of(node.node, context.view, context.policy).value_or(Word{}).promotes != 0;
+    });
+}
+
 // A former primary is not started as one without the lease; as a standby without an upstream it does no harm.
 void start_under_lease(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const bool restarts = restarts_after_crash(view, state, policy) && !is_unfit(view, state);
     const auto timeout = has_start_failed(state) ? failed_start_timeout(policy) : policy.primary_start_timeout;
     const nanoseconds patience = restarts ? timeout : 0ms;
-    if (hands_lease_over(context, patience)) return;
+    const auto stopped_at = std::max(context.down_since(), state.local_ran_at.value_or(BootTime{}));
+    if (!is_hand_over_stuck(context, stopped_at + patience) && hands_lease_over(context, patience)) return;
     // One failed probe does not prove that nobody can take over. Behind a lossy link no number of them does, so there
     // the votes are released for an election.
     const bool releases_votes = is_unfit(view, state) && sickness(view, state) == Sickness::packets_lost;
     const auto probes = (releases_votes ? 1 : 4) * (policy.scan_period + policy.probe_timeout);
-    const auto stopped_at = std::max(context.down_since(), state.local_ran_at.value_or(BootTime{}));
     const auto back_at = stopped_at + probes;
     if (is_unfit(view, state) && has_lease(context) && view.at < back_at)
         return context.wait(Rule::hand_over_after_crash, back_at);

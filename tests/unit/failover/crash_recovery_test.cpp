@@ -79,4 +79,37 @@ TEST_F(CrashedPrimary, IsRestartedIfTooFewNodesCanPromise) {
     EXPECT_TRUE(restarts());
 }
 
+struct CrashedPrimaryAfterItsHandOver : CrashedPrimary {
+    CrashedPrimaryAfterItsHandOver() {
+        view.host->process = Process::stopped;
+        view.host->directory_role = DataDirectoryRole::primary;
+        a().last_contact = state.local_down_since = view.at;
+        pass(policy.lease_ttl - 1ns);
+    }
+};
+
+TEST_F(CrashedPrimaryAfterItsHandOver, JoinsAnElectionThatIsStuck) {
+    EXPECT_TRUE(says_rule(Rule::hand_over_after_crash));
+    pass(1ns);
+    EXPECT_TRUE(plans(ActionKind::start_as_standby));
+
+    says("b", "promises promotes=7");
+    EXPECT_TRUE(says_rule(Rule::hand_over_after_crash)) << "its WAL would outbid a promotion that has begun";
+}
+
+TEST_F(CrashedPrimaryAfterItsHandOver, StillGivesUpALeaseThatItHolds) {
+    pass(1ns);
+    hold_lease(5);
+    EXPECT_EQ(decide().wish.kind, LeaseWishKind::hand_over);
+}
+
+TEST_F(CrashedPrimaryAfterItsHandOver, ReturnsFromAFailedSwitchoverOnlyIfItStarts) {
+    state.tried.emplace().why = "the target was lost";
+    state.tried->ended_at = view.at;
+    EXPECT_FALSE(says_rule(Rule::hand_over_after_crash));
+
+    state.not_before["start"] = view.at;
+    EXPECT_TRUE(says_rule(Rule::hand_over_after_crash));
+}
+
 }  // namespace pgcm::failover::crash_recovery
