@@ -3,6 +3,7 @@
 #include "failover/conflict.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
+#include "failover/forgotten_promise.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
@@ -233,6 +234,7 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
     else
         (local->role == Role::primary ? decide_primary : decide_standby)(context);
     keep_lost_commits(context);
+    keep_forgotten_promise(context);
     std::erase_if(context.decision.actions, [&](const Action& action) {
         return action.kind != ActionKind::fence && action.kind != ActionKind::switchover &&
                waits_after_failure(context, action.kind);

@@ -7,6 +7,7 @@
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
+#include "failover/forgotten_promise.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/outlook.hpp"
 #include "failover/promises.hpp"
@@ -324,16 +325,6 @@ bool has_promises(DecisionContext& context, const Progress& own, bool handed) {
     return false;
 }
 
-// This node may have forgotten a promise. After the lock delay, the candidate that had it has no lease any more.
-bool waits_for_forgotten_promise(DecisionContext& context) {
-    const auto& [view, state, policy, local, serving, decision] = context;
-    const auto until = state.no_primary_since.value_or(view.at) + ripening(policy.lease_ttl);
-    if (!state.memory_lost || view.at >= until) return false;
-
-    context.wait(Rule::memory_lost, until);
-    return true;
-}
-
 // Without the announcement, standbys that get the new timeline but not its marker could never promise again.
 void promote_with_announcement(DecisionContext& context) {
     const auto term = term_to_announce(context);
@@ -383,7 +374,7 @@ bool announces_promotion(const DecisionContext& context) {
 void promise_without_data(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     context.look_again(view.at + soon);
-    if (waits_for_forgotten_promise(context)) return;
+    if (waits_for_forgotten_promise(context, state.no_primary_since.value_or(view.at))) return;
 
     const auto limit = vouched_for(context);
     context.decision.says.misses = limit.has_value();
@@ -491,7 +482,7 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
     if (!handed && (agent_sees_to_it(context) || still_receives(context))) return;
     if (const auto until = primary_expected_until(context); until && !handed)
         return context.wait(Rule::primary_may_return, *until);
-    if (waits_for_forgotten_promise(context)) return;
+    if (waits_for_forgotten_promise(context, lost_at)) return;
     if (!position(local)) return context.say(Rule::position_unknown, local.node);
     context.decision.says.misses = true;
     // Locks without a term are left from an election without promises. Seeking on would outbid every candidate.

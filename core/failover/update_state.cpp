@@ -2,6 +2,7 @@
 
 #include "failover/conflict.hpp"
 #include "failover/contact.hpp"
+#include "failover/forgotten_promise.hpp"
 #include "failover/promises.hpp"
 #include "failover/service.hpp"
 #include "failover/sickness.hpp"
@@ -37,7 +38,7 @@ void since(std::map<std::string, BootTime>& moments, const std::vector<const Obs
     }
 }
 
-void learn_from_primary(State& state, const Observation& primary, BootTime now) {
+void learn_from_primary(State& state, const Observation& primary, const View& view, const Policy& policy) {
     // By promises the term tells which promotion was the last one: leading() has seen to that.
     const bool older = state.last_timeline && primary.timeline && *primary.timeline < *state.last_timeline;
     if (older && !state.by_promises) return;
@@ -46,9 +47,9 @@ void learn_from_primary(State& state, const Observation& primary, BootTime now) 
     if (!state.led_since)
         state.led_since = BootTime{};
     else if (takes_over)
-        state.led_since = state.no_primary_since.value_or(now);
+        state.led_since = state.no_primary_since.value_or(view.at);
     state.last_primary = primary.node;
-    state.memory_lost = false;
+    state.memory_lost = possible_candidate(primary, view, state, policy) != nullptr;
     state.last_sync_names = primary.synchronous_standby_names.value_or("");
     if (primary.mark) state.last_mark = primary.mark;
     if (primary.system_identifier) state.system_identifier = primary.system_identifier;
@@ -275,7 +276,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     track_self_promotion(state, view, policy, serving);
     if (serving.size() != 1 || serving.front()->node != state.last_primary) state.backed_since.clear();
     if (expects_timeline_in_vain(state, view, policy, serving)) state.follows.reset();
-    if (serving.size() == 1) learn_from_primary(state, *serving.front(), view.at);
+    if (serving.size() == 1) learn_from_primary(state, *serving.front(), view, policy);
     if (const auto* local = view.local_node(); local != nullptr && serving.size() == 1)
         note_upstream(state, *local, *serving.front(), policy);
     note_repoint(state, view, policy);

@@ -76,7 +76,7 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
     {Rule::promotes_without_lease,
      "a manual promotion has no lease[, {holder} holds it]; the agent of this node stops the new primary if it cannot "
      "acquire the lease"},
-    {Rule::memory_lost, "{node|this node} has lost its state file, so it is not elected before it has seen a primary"},
+    {Rule::memory_lost, "{node|this node} has lost its state file, so it waits until it knows which node leads"},
     {Rule::rank_waits, "another standby with the same data goes first[, this one has rank {rank}][, {left_ms} left]"},
     {Rule::looks_again_with_lease, "{node|a voter} has voted, and is probed once more before the promotion"},
     {Rule::standbys_missing,

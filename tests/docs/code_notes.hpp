@@ -136,7 +136,7 @@ inline const std::map<Rule, std::string_view> reason_notes{
     {Rule::slots_behind, "PostgreSQL does so once the subscriber has advanced, which needs writes."},
     {Rule::lease_ripens, "This is the lock delay, in which the last holder may still count the lock."},
     {Rule::lease_never_held, "The server is fenced, because another node may be about to become the primary."},
-    {Rule::memory_lost, "Only while too few other nodes answer or, in a strict failover, for the lock delay."},
+    {Rule::memory_lost, "Only while too few other nodes answer or, in a strict cluster, for the lock delay."},
     {Rule::looks_again_with_lease, "It may have received more WAL before it voted."},
     {Rule::commits_may_be_lost, "It is promoted, because sync.strict is off."},
     {Rule::standbys_attached, "With them it could still acknowledge commits, so a strict promotion waits."},

@@ -1,5 +1,7 @@
 #!/usr/bin/python3
-"""Promises from an earlier failover must not depose a primary that was chosen while the cluster did not use them."""
+"""Promises from an earlier election: obsolete ones must not depose a primary, and a forgotten one must."""
+import json
+
 from default_cluster import DefaultCluster
 from scenario import main
 from waiting import until
@@ -52,6 +54,28 @@ class OldPromises(DefaultCluster):
         postmaster = primary.postmaster()
         self.cluster.pgcm(primary, "config", "unset", "failover.quorum", seconds=120).expect(0)
         self.assert_undisturbed_and_fails_over(primary, postmaster)
+
+
+class ForgottenPromise(DefaultCluster):
+    def test_commits_resume_in_a_new_term_while_the_candidate_stays_dead(self):
+        candidate, voter = self.standbys
+        state_file = voter.state / "state.json"
+        until("failover by promises", lambda: json.loads(state_file.read_text()).get("by_promises"))
+        timeline = self.primary.timeline()
+
+        with self.application() as clients:
+            # A promise leaves the server pointing at its candidate.
+            self.cluster.kill_agents(voter)
+            conninfo = voter.value("SHOW primary_conninfo") + f" host={candidate.host} port={candidate.port}"
+            voter.sql(f"ALTER SYSTEM SET primary_conninfo = $${conninfo}$$")
+            self.cluster.read_upstream_again(voter)
+            state_file.unlink()
+            self.cluster.lose_host(candidate)
+            self.cluster.start_agents(voter)
+
+            until("an election", lambda: (node := self.cluster.primary()) and node.timeline() > timeline, 60)
+            clients.wait_rows(20, self.cluster.primary())
+            self.cluster.start_agents(candidate)
 
 
 if __name__ == "__main__":
