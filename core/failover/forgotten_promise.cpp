@@ -33,22 +33,23 @@ bool may_have_been_elected(const Observation& candidate, const DecisionContext& 
 
 }  // namespace
 
-const Observation* possible_candidate(const Observation& primary, const View& view, const State& state,
-                                      const Policy& policy) {
+std::vector<const Observation*> possible_candidates(const Observation& primary, const View& view, const State& state,
+                                                    const Policy& policy) {
     const auto* local = view.local_node();
     const auto term = term_of(primary);
-    if (!state.memory_lost || state.promise || !term || can_promise(view, policy) == false) return nullptr;
-    if (local == nullptr || local == &primary || policy.find_copy(local->node) != nullptr) return nullptr;
+    if (!state.memory_lost || state.promise || !term || can_promise(view, policy) == false) return {};
+    if (local == nullptr || local == &primary || policy.find_copy(local->node) != nullptr) return {};
 
-    const auto found = std::ranges::find_if(view.nodes, [&](const Observation& node) {
-        if (&node == local || &node == &primary) return false;
+    std::vector<const Observation*> candidates;
+    for (const auto& node : view.nodes) {
+        if (&node == local || &node == &primary) continue;
         // A promise has counted only if the server points at its candidate, or at nobody.
-        if (local->upstream && !points_at(*local, *policy.find(node.node))) return false;
+        if (local->upstream && !points_at(*local, *policy.find(node.node))) continue;
 
         const auto status = status_on_own_server(node);
-        return !status || status->above > std::max(*term, status->free);
-    });
-    return found == view.nodes.end() ? nullptr : &*found;
+        if (!status || status->above > std::max(*term, status->free)) candidates.push_back(&node);
+    }
+    return candidates;
 }
 
 bool waits_for_forgotten_promise(DecisionContext& context, BootTime since) {
@@ -62,14 +63,16 @@ bool waits_for_forgotten_promise(DecisionContext& context, BootTime since) {
 void keep_forgotten_promise(DecisionContext& context) {
     auto& [view, state, policy, local, serving, decision] = context;
     if (serving.size() != 1 || std::ranges::none_of(decision.actions, starts_stream)) return;
-    const auto* candidate = possible_candidate(*serving.front(), view, state, policy);
-    if (candidate == nullptr) return;
+    const auto candidates = possible_candidates(*serving.front(), view, state, policy);
+    if (candidates.empty()) return;
 
     if (!waits_for_forgotten_promise(context, state.not_following_since.value_or(context.down_since()))) {
-        if (!state.by_promises || !may_have_been_elected(*candidate, context)) return;
+        const auto elected = std::ranges::find_if(
+            candidates, [&](const Observation* candidate) { return may_have_been_elected(*candidate, context); });
+        if (!state.by_promises || elected == candidates.end()) return;
 
         // This ends the primary's term, so further commits get one that outranks the candidate's WAL.
-        const Promise promise{highest_term(view, state, policy) + 1, candidate->node};
+        const Promise promise{highest_term(view, state, policy) + 1, (*elected)->node};
         context.say(Rule::promises_to_candidate, promise.to, {{"term", std::int64_t{promise.term}}});
         decision.promises = promise;
     }

@@ -1,12 +1,14 @@
 #pragma once
 // What a node has to assume once it has lost its state file (PROTOCOL.md, "A forgotten promise").
+#include <vector>
+
 #include "failover/decision_context.hpp"
 
 namespace pgcm::failover {
 
-// A node that may have this node's promise for a term above that of the primary; null if there is none.
-const Observation* possible_candidate(const Observation& primary, const View& view, const State& state,
-                                      const Policy& policy);
+// The nodes that may have this node's promise for a term above that of the primary.
+std::vector<const Observation*> possible_candidates(const Observation& primary, const View& view, const State& state,
+                                                    const Policy& policy);
 
 // True, and said as a reason, until the lock delay has passed since that moment. By then a candidate that had the
 // forgotten promise has no lease any more.

@@ -49,7 +49,7 @@ void learn_from_primary(State& state, const Observation& primary, const View& vi
     else if (takes_over)
         state.led_since = state.no_primary_since.value_or(view.at);
     state.last_primary = primary.node;
-    state.memory_lost = possible_candidate(primary, view, state, policy) != nullptr;
+    state.memory_lost = !possible_candidates(primary, view, state, policy).empty();
     state.last_sync_names = primary.synchronous_standby_names.value_or("");
     if (primary.mark) state.last_mark = primary.mark;
     if (primary.system_identifier) state.system_identifier = primary.system_identifier;

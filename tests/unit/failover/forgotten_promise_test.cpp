@@ -115,6 +115,20 @@ TEST_F(AForgottenPromise, HasElectedNobodyIfTooManyNodesStayedWithThePrimary) {
     EXPECT_TRUE(decide().promises);
 }
 
+TEST_F(AForgottenPromise, MayHaveElectedALaterNodeIfTheFirstIsRuledOut) {
+    auto fourth = c();
+    fourth.node = policy.nodes.emplace_back().name = called("d");
+    fourth.rules[agent_session(fourth.node)] = "sync.mode=quorum | promises above=7";
+    view.nodes.push_back(fourth);
+    b().upstream.reset();
+    pass_lock_delay();
+    b().mark = earlier_mark;
+    lose(c(), Reach::silent);
+
+    EXPECT_EQ(decide().promises, promise(8, "d"));
+    EXPECT_FALSE(plans(ActionKind::follow));
+}
+
 TEST_F(AForgottenPromise, DelaysARepairButNotAStart) {
     lose(b(), Reach::refused);
     view.host->process = Process::stopped;
