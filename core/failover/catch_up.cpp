@@ -2,6 +2,7 @@
 // Catching up).
 #include <algorithm>
 
+#include "failover/contact.hpp"
 #include "failover/decide.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
@@ -16,20 +17,27 @@ bool is_unpromotable_standby(const Observation& node, const Policy& policy) {
     return accepts_as(Role::standby, node) && policy.find(node.node)->nofailover;
 }
 
+// It will not win this election, however much WAL it has.
+bool stays_standby(const Observation& node, const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (!accepts_as(Role::standby, node)) return false;
+
+    return policy.find(node.node)->nofailover || yields_to_sound_standby(node, view, state, policy) ||
+           reports_no_majority(node, view, policy);
+}
+
 // Such a standby with more WAL of the same promotion. It promises only to a candidate that has caught up with it.
 const Observation* unpromotable_ahead(const DecisionContext& context, std::optional<Term> own_term) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const Observation* ahead = &local;
     for (const auto& node : view.nodes) {
         const bool same_history = node.timeline == local.timeline && term_of(node) == own_term;
-        const bool yields = accepts_as(Role::standby, node) && yields_to_sound_standby(node, view, state, policy);
-        if ((yields || is_unpromotable_standby(node, policy)) && same_history && position(node) > position(*ahead))
-            ahead = &node;
+        if (stays_standby(node, context) && same_history && position(node) > position(*ahead)) ahead = &node;
     }
     return ahead == &local ? nullptr : ahead;
 }
 
-// Such a standby with the latest promotion marker. That promotion had every commit of the earlier terms, so WAL of
+// The nofailover standby with the latest marker. That promotion had every commit of the earlier terms, so WAL of
 // those may be overwritten from there as from a primary.
 const Observation* latest_source(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;

@@ -114,14 +114,29 @@ bool has_no_less_wal(const DecisionContext& context, const Observation& candidat
     return candidate.timeline == local.timeline && reached.lsn >= position(local);
 }
 
+// A candidate behind a broken link may need this node's promise too; other servers relay it. The nodes that have
+// promised already could reach the candidate, so with enough of them it can commit without this node.
+bool is_viable_candidate(const Observation& candidate, const Promise& request, const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (candidate.reach == Reach::accepting) return candidate.role == Role::standby;
+
+    const auto has_promised = [&](const Observation& node) {
+        return status_on_own_server(node, context.policy).value_or(Word{}).promise == request;
+    };
+    const auto given = std::ranges::count_if(view.nodes, has_promised);
+    // One that has enough, with its own, and is still no primary has probably died.
+    return given >= policy.synchronous_standbys() && given + 1 < promises_needed(view, state, policy);
+}
+
 // The best of the others who ask for promises, if this node may give it one.
 std::optional<Asked> best_asking(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     std::optional<Asked> best;
     for (const auto& node : view.nodes) {
-        if (node.node == local.node || !accepts_as(Role::standby, node)) continue;
+        if (node.node == local.node) continue;
         const auto word = word_of(node.node, view, policy);
         if (!word || !word->promise || word->promise->to != node.node || !word->reached) continue;
+        if (!is_viable_candidate(node, *word->promise, context)) continue;
         if (!has_no_less_wal(context, node, *word->reached)) continue;
         if (word->promise->term <= std::max(bound_by(state), state.asked)) continue;
         if (!best || word->promise->term > best->promise.term) best = Asked{*word->promise, *word->reached};
@@ -289,7 +304,9 @@ Term term_to_ask(const DecisionContext& context, const Progress& own) {
         const auto word = node.node == local.node ? std::nullopt : word_of(node.node, view, policy);
         if (!word || asks_in_vain(node, *word, own)) continue;
         others = std::max(others, word->above);
-        if (word->promise && word->promise->to != local.node) others = std::max(others, word->promise->term);
+        // That server also shows the request, which this node may have to grant instead of outbidding it.
+        const auto given = status_on_own_server(node, policy).value_or(*word).promise;
+        if (given && given->to != local.node) others = std::max(others, given->term);
     }
     return asks && state.asked > others ? state.asked : highest_term(view, state, policy) + 1;
 }

@@ -12,13 +12,6 @@ bool starts_stream(const Action& action) {
     return action.kind == ActionKind::follow || action.kind == ActionKind::rejoin;
 }
 
-// After a partition, another server may still show what the agent published before it became a candidate.
-std::optional<Word> status_on_own_server(const Observation& node) {
-    const auto text = node.rules.find(agent_session(node.node));
-    if (node.reach != Reach::accepting || text == node.rules.end()) return std::nullopt;
-    return read_word(word_in(text->second), {});
-}
-
 bool may_have_been_elected(const Observation& candidate, const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto& primary = *serving.front();
@@ -28,7 +21,7 @@ bool may_have_been_elected(const Observation& candidate, const DecisionContext& 
     if (std::ranges::count_if(view.nodes, may_have_promised) < promises_needed(view, state, policy)) return false;
 
     // It still claims its term, or the local server has left this very primary.
-    return status_on_own_server(candidate) || local.mark == primary.mark;
+    return status_on_own_server(candidate, policy) || local.mark == primary.mark;
 }
 
 }  // namespace
@@ -46,7 +39,8 @@ std::vector<const Observation*> possible_candidates(const Observation& primary, 
         // A promise has counted only if the server points at its candidate, or at nobody.
         if (local->upstream && !points_at(*local, *policy.find(node.node))) continue;
 
-        const auto status = status_on_own_server(node);
+        // After a partition, another server may still show what the agent published before it became a candidate.
+        const auto status = status_on_own_server(node, policy);
         if (!status || status->above > std::max(*term, status->free)) candidates.push_back(&node);
     }
     return candidates;

@@ -70,6 +70,12 @@ std::optional<Word> word_of(const NodeName& node, const View& view, const Policy
     return word;
 }
 
+std::optional<Word> status_on_own_server(const Observation& node, const Policy& policy) {
+    const auto text = node.rules.find(agent_session(node.node));
+    if (node.reach != Reach::accepting || text == node.rules.end()) return std::nullopt;
+    return read_word(word_in(text->second), all_nodes(policy));
+}
+
 bool elects_by_promises(const State& before, const View& view, const Policy& policy) {
     if (can_promise(view, policy) == false) return false;
     bool all = true, told = false;

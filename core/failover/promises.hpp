@@ -13,6 +13,8 @@ bool hides_upstream(const Observation& standby);
 std::optional<bool> can_promise(const View& view, const Policy& policy);
 // What the agent of another node says, as the statements of its sessions show it; empty: no server shows any.
 std::optional<Word> word_of(const NodeName& node, const View& view, const Policy& policy);
+// The same as the node's own server shows it, so it is as old as all else that is known of that server.
+std::optional<Word> status_on_own_server(const Observation& node, const Policy& policy);
 // Whether the cluster elects by promises from now on: all agents were seen to know them, by this agent or by another.
 bool elects_by_promises(const State& before, const View& view, const Policy& policy);
 

@@ -53,7 +53,8 @@ pgcm_live_files(guarantee during_operations full_server placement third_voter)
 pgcm_live_files(rejoin own_files rejoin_power NEEDS root)
 pgcm_live_test(removal GROUP rejoin NEEDS root COMMAND ${PGCM_PYTHON} -B ${live}/removal_test.py Rejoin)
 
-pgcm_live_files(network link_outage networks new_addresses packet_loss slow_network without_promises NEEDS root)
+pgcm_live_files(network broken_link link_outage networks new_addresses packet_loss slow_network without_promises
+    NEEDS root)
 
 pgcm_live_files(membership admin audit cluster_config init_durability membership_change recover rotate witness)
 pgcm_live_files(membership membership_reload)

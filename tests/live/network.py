@@ -31,6 +31,7 @@ class Network:
         self.delayers = {}  # host: its vde_switch and wirefilter
         self.loss = {}      # host: percent of packets that its link drops
         self.cut_off = set()
+        self.broken_links = set()   # (from host, to host)
         self.dropped_ports = set()  # (host, its TCP port)
         self.mtu = 1500             # of the hosts that are added from now on
         self.remote = set()         # the hosts of a second site
@@ -95,6 +96,11 @@ class Network:
         self.cut_off.difference_update(hosts or self.hosts)
         self._load_rules()
 
+    def break_link(self, one, other):
+        """For good, and between these two hosts alone."""
+        self.broken_links |= {(one, other), (other, one)}
+        self._load_rules()
+
     def drop_port(self, host, port):
         """For good, as a firewall does that has forgotten one connection."""
         self.dropped_ports.add((host, port))
@@ -134,6 +140,8 @@ class Network:
                       f"add rule bridge faults links oifname link{host} tcp dport {port} drop"]
         rules += [f"add rule bridge faults links iifname link{host} ip length > {largest} drop"
                   for host, largest in self.black_holes.items() if largest]
+        rules += [f"add rule bridge faults links iifname link{one} oifname link{other} drop"
+                  for one, other in self.broken_links]
         if self.is_link_cut:
             rules += [f"add rule bridge faults links iifname link{one} ip daddr {SUBNET}.{other} drop"
                       for one in self.hosts for other in self.hosts if (one in self.remote) != (other in self.remote)]

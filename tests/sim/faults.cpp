@@ -78,6 +78,7 @@ void World::strike(const Fault& fault) {
     contested_terms_.clear();
     if (strike_site(fault, node)) return;
     if (fault.kind == FaultKind::abandon) return abandon(node, static_cast<Abandoned>(fault.other));
+    if (fault.kind == FaultKind::break_link) return broken_links_.insert({{node, fault.other}, {fault.other, node}});
     if (fault.kind > FaultKind::abandon) return jam_server(fault, node);
     const bool ordered = strike_order(fault, node) || strike_members(fault, node) || strike_command(fault, node);
     mended_at_ = std::max(mended_at_, schedule.now() + fault.lasts);

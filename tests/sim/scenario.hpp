@@ -53,6 +53,7 @@ enum class FaultKind {
     change_rules,          // pgcm config set, begun on `node`; `other` is a RuleChange
     kill_command,          // of the membership change in progress, which is run again after `lasts`
     abandon,               // the host is never repaired; `other` is an Abandoned
+    break_link,            // between `node` and `other`, for good
     stall_stream,          // the replication connection of `node` stays open, but delivers nothing
     crash_postmaster,      // kill -9 of it alone; a busy backend stays
     remove_shared_memory,  // every new login fails until the server is restarted

@@ -58,6 +58,7 @@ void World::violated(const std::string& what) const {
 // --- hosts and links
 
 bool World::linked(int from, int to) const {
+    if (broken_links_.contains({from, to})) return false;
     return from == to || cuts[static_cast<std::size_t>(from)][static_cast<std::size_t>(to)] <= 0;
 }
 

@@ -357,6 +357,7 @@ class World {
     };
     std::vector<Acknowledged> acknowledged_;
     int promotions_ = 0;
+    std::set<std::pair<int, int>> broken_links_;
     std::set<Term> contested_terms_;  // that candidates have asked for since the last fault or promotion
     Time acknowledged_at_{0};
     Time committing_since_{0};  // without a noticeable pause, until acknowledged_at_

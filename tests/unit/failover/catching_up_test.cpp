@@ -31,6 +31,14 @@ TEST_F(BehindANofailoverStandby, FollowsItWithAComparisonOfWalAndAsksForNothing)
     EXPECT_TRUE(status().misses);
 }
 
+TEST_F(BehindANofailoverStandby, IsLikeBeingBehindOneThatReachesNoMajority) {
+    policy.nodes[2].nofailover = false;
+    EXPECT_EQ(turns_to(), "");
+
+    says("c", "promises misses_primary above=5 no_majority");
+    EXPECT_EQ(turns_to(), "c");
+}
+
 TEST_F(BehindANofailoverStandby, AsksOnceItPointsThere) {
     b().upstream = Address{"c", 5432};
     expect_to_ask_at_once();

@@ -17,7 +17,6 @@ struct AForgottenPromise : StrictCluster {
         b().upstream = Address{"c", 5432};
         c_publishes("promises above=7");
     }
-    void c_publishes(const std::string& status) { c().rules[agent_session(c().node)] = "sync.mode=quorum | " + status; }
     bool is_in_doubt() const { return update_state(state, view, policy).memory_lost; }
     void pass_lock_delay() {
         update();

@@ -71,6 +71,38 @@ TEST_F(GivingAPromise, NeedsACandidateThatIsAReachableStandby) {
     EXPECT_EQ(decide().promises, promise(7, "a"));
 }
 
+TEST_F(GivingAPromise, IgnoresARequestFromAServerOfUnknownRole) {
+    says("c", "promises above=7 promise=7:c wal=5:0/5000");
+    c().role = Role::unknown;
+    EXPECT_NE(decide().promises, promise(7, "c"));
+}
+
+TEST_F(GivingAPromise, ToAnUnreachableCandidateNeedsEnoughOthersForACommitButTooFewForAnElection) {
+    says("a", "promises above=7 promise=7:a wal=5:0/5000");
+    c_publishes("promises above=5 promise=7:a");
+    EXPECT_NE(decide().promises, promise(7, "a"));
+
+    view.nodes.emplace_back().node = policy.nodes.emplace_back().name = called("d");
+    EXPECT_EQ(decide().promises, promise(7, "a"));
+
+    policy.sync_count = 2;
+    EXPECT_NE(decide().promises, promise(7, "a"));
+
+    policy.sync_count = 1;
+    c_publishes("promises above=5 promise=6:a");
+    EXPECT_NE(decide().promises, promise(7, "a"));
+}
+
+TEST_F(GivingAPromise, IsNotPreemptedByOutbiddingARequestThatHasYetToArrive) {
+    ask(6);
+    c_publishes("promises misses_primary above=5");
+    says("c", "promises misses_primary above=5 promise=7:a");
+    EXPECT_FALSE(decide().promises);
+
+    c_publishes("promises misses_primary above=5 promise=7:a");
+    EXPECT_EQ(decide().promises, promise(8, "b"));
+}
+
 TEST_F(GivingAPromise, NeedsARequestFromTheCandidateItself) {
     says("c", "promises above=5 promise=7:a wal=5:0/5000");
     EXPECT_EQ(decide().promises, promise(8, "b"));

@@ -44,6 +44,8 @@ struct StrictCluster : testing::Test, Loss {
         view.host->looked_at = view.at;
         for (auto& node : view.nodes) node.asked_at = view.at;
     }
+    // On its own server; says() publishes on the local one.
+    void c_publishes(const std::string& status) { c().rules[agent_session(c().node)] = "sync.mode=quorum | " + status; }
     void restart_a_as_standby() {
         a() = c();
         a().node = called("a");
