@@ -2,6 +2,7 @@
 
 #include "failover/agent_reports.hpp"
 #include "failover/elect.hpp"
+#include "failover/forgotten_promise.hpp"
 #include "failover/logical_slots.hpp"
 #include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
@@ -19,6 +20,21 @@ Reason unreachable(const Observation& node) {
     return {Rule::not_accepting, node.node, {{"reach", std::string(name_of(node.reach))}, {"message", node.message}}};
 }
 
+// A candidate relies on this node to acknowledge nothing more for an earlier primary, and would lack those commits.
+Reasons against_breaking_promise(const Observation& primary, const View& view, const State& state,
+                                 const Policy& policy) {
+    if (const auto& promise = state.promise; promise && state.by_promises) {
+        const bool is_released = !state.promise_is_final && is_free(*promise, view, policy);
+        if (!is_released && term_of(primary).value_or(0) < promise->term)
+            return {{Rule::promises_to_candidate, promise->to, {{"term", std::int64_t{promise->term}}}}};
+    }
+
+    // A silent node does not count, because a host that joins has no state file either.
+    for (const auto* candidate : possible_candidates(primary, view, state, policy))
+        if (status_on_own_server(*candidate, policy)) return {{Rule::memory_lost, view.local, {}}};
+    return {};
+}
+
 // What must hold of the node that is to be followed.
 Reasons against_upstream(const View& view, const State& state, const Policy& policy, const NodeName& to) {
     const auto* upstream = view.find(to);
@@ -33,7 +49,9 @@ Reasons against_upstream(const View& view, const State& state, const Policy& pol
     // Another one was elected after it, and the local node may have the only copy of what that one acknowledged.
     auto latest = bound_by_wal(state);
     for (const auto& node : view.nodes) latest = std::max(latest, term_of(node).value_or(0));
-    if (!state.by_promises || term_of(*upstream).value_or(0) >= latest) return {};
+    if (!state.by_promises || term_of(*upstream).value_or(0) >= latest)
+        return against_breaking_promise(*upstream, view, state, policy);
+
     Facts facts;
     if (upstream->timeline) facts.push_back({"timeline", to_string(*upstream->timeline)});
     if (state.last_timeline) facts.push_back({"last_timeline", to_string(*state.last_timeline)});

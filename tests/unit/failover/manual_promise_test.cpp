@@ -1,0 +1,62 @@
+// `pgcm follow` and `pgcm demote` keep the promises of the local agent.
+#include "failover/manual_checks.hpp"
+#include "strict_cluster.hpp"
+
+namespace pgcm::failover::manual_promise {
+
+// The primary of term 5 answers again.
+struct ManualPromise : StrictCluster {
+    ManualPromise() { make_primary(a()); }
+
+    std::vector<Rule> refusals() {
+        const auto rules_of = [this](auto check) {
+            std::vector<Rule> rules;
+            for (const auto& reason : check(view, state, policy, a().node)) rules.push_back(reason.rule);
+            return rules;
+        };
+        EXPECT_EQ(rules_of(against_follow), rules_of(against_demotion));
+        return rules_of(against_follow);
+    }
+};
+
+TEST_F(ManualPromise, ForbidsAnEarlierPrimary) {
+    state.promise = promise(7, "c");
+    EXPECT_EQ(refusals(), std::vector{Rule::promises_to_candidate});
+}
+
+TEST_F(ManualPromise, AllowsAPrimaryOfThePromisedTerm) {
+    state.promise = promise(7, "a");
+    make_primary(a(), later_mark);
+    EXPECT_TRUE(refusals().empty());
+}
+
+TEST_F(ManualPromise, EndsWithItsReleaseUnlessItReplacedAnother) {
+    state.promise = promise(7, "c");
+    says("c", "promises above=7 free=7");
+    EXPECT_TRUE(refusals().empty());
+
+    state.promise_is_final = true;
+    EXPECT_EQ(refusals(), std::vector{Rule::promises_to_candidate});
+}
+
+TEST_F(ManualPromise, MeansNothingWithoutElectionsByPromises) {
+    state.promise = promise(7, "c");
+    state.by_promises = false;
+    EXPECT_TRUE(refusals().empty());
+}
+
+TEST_F(ManualPromise, IsAssumedAfterALostStateFileWhileANodeClaimsALaterTerm) {
+    state = {};
+    state.memory_lost = true;
+    b().upstream.reset();
+    c_publishes("promises above=7");
+    EXPECT_EQ(refusals(), std::vector{Rule::memory_lost});
+
+    c_publishes("promises above=5");
+    EXPECT_TRUE(refusals().empty());
+
+    lose(c(), Reach::silent);
+    EXPECT_TRUE(refusals().empty()) << "a host must be able to join while a standby is down";
+}
+
+}  // namespace pgcm::failover::manual_promise
