@@ -3,6 +3,7 @@
 
 #include "commands/commands.hpp"
 #include "exit.hpp"
+#include "node/hold_signal.hpp"
 #include "operation/preconditions.hpp"
 #include "options.hpp"
 #include "os/terminal.hpp"
@@ -45,6 +46,11 @@ struct Change {
 Result<int> carry_out(const Change& change, const Options& options) {
     const auto config = configuration_to_change(options, true);
     if (!config) return fail(config.error());
+    // The primary is then stopped on purpose, and this server may run a copy that is about to be replaced.
+    if (!change.request.force && node::is_held(config->state_dir, node::HoldReason::operation))
+        return fail(ErrorCode::busy, "an upgrade or a restore is in progress on this node",
+                    "`pgcm operation` shows how to wait for it, or to abandon it");
+
     auto request = change.request;
     if (change.to) {
         const auto target = node_named(*change.to, *config, "--to");

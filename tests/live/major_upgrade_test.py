@@ -5,10 +5,11 @@ import signal
 import time
 from pathlib import Path
 
+from cluster import PGCM
 from newer_servers import bin_dir
 from pgbench import Pgbench
 from pooler import PooledCluster
-from processes import signal_all
+from processes import run, signal_all
 from scenario import main
 from waiting import Session, until
 
@@ -283,6 +284,9 @@ class AbandonedRollback(MajorUpgrade):
         self.wait_step(coordinator, "standbys", before)
         self.cluster.lose_host(coordinator)
         self.cluster.start_agents(*others)
+        for command in (["promote"], ["follow"], ["demote", "--yes"]):
+            refusal = run(*others[0].pgcm(PGCM, *command)).expect(6)  # the fixture would repeat it
+            self.assertIn("an upgrade or a restore is in progress", refusal.err)
         for node in others:
             self.abandon(node)
         successor = self.cluster.wait_primary(coordinator)
