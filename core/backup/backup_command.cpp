@@ -63,7 +63,8 @@ class BackupCommand : operation::Command {
     std::string plan(const RepositoryRequest& request) const {
         const auto& settings = request.settings;
         if (settings.is_off())
-            return "All nodes stop archiving, and no more backups are taken. The repository stays as it is.";
+            return "All nodes stop archiving to the repository, and no more backups are taken. The repository stays as "
+                   "it is, and so does an archive_command of your own.";
         auto text = "All nodes will archive their WAL to " + describe(settings) + ".";
         if (settings.every > 0ms)
             text += fmt::format("\nThe primary takes a backup now and every {}; a full one every {}.",

@@ -46,18 +46,59 @@ WallTime time_of_microseconds(const std::string& text) {
     return WallTime{std::chrono::microseconds{std::stoll(text)}};
 }
 
-// After `pgcm backup off`, archive_mode stays on until the next restart, and the server must not keep its WAL.
+// An archive_command or restore_command that pgcm has set. A clone has those of its source, whose state directory may
+// differ, before it has applied any settings.
+bool is_own_command(const std::string& command, const Settings& applied) {
+    if (command.starts_with("pgbackrest ") && command.find("/backup/pgbackrest.conf") != std::string::npos &&
+        command.find(R"( --pg1-path="$()") != std::string::npos)
+        return true;
+    if (applied.program.empty()) return false;
+
+    const auto repository = site_repository(applied.program, "");
+    return command == repository->archive_command() || command == repository->restore_command();
+}
+
+struct ServerArchiving {
+    std::string archive_command;
+    std::string restore_command;
+    bool has_timeout = false;
+};
+
+Result<ServerArchiving> read_archiving(const node::HostServer& server) {
+    // Until the restart that enables archive_mode, current_setting() says "(disabled)".
+    return query_row(server,
+                     "SELECT (SELECT reset_val FROM pg_settings WHERE name = 'archive_command'),"
+                     " current_setting('restore_command'), current_setting('archive_timeout')")
+        .map([](const std::vector<std::string>& row) {
+            return ServerArchiving{
+                .archive_command = row.at(0), .restore_command = row.at(1), .has_timeout = row.at(2) != "0"};
+        });
+}
+
+// The site may archive by its own command since, and every node that joins later applies these settings too.
+std::vector<std::string> statements_to_stop_archiving(const ServerArchiving& present, const Settings& applied) {
+    std::vector<std::string> statements;
+    if (is_own_command(present.restore_command, applied)) statements.emplace_back("RESET restore_command");
+    if (!is_own_command(present.archive_command, applied)) return statements;
+
+    // archive_mode stays on until the next restart, and the server must not keep its WAL meanwhile.
+    statements.emplace_back("SET archive_mode = off");
+    statements.emplace_back("SET archive_command = 'true'");
+    return statements;
+}
+
 Result<std::vector<std::string>> archiving_statements(const config::Config& config, const Settings& settings,
-                                                      bool has_timeout) {
+                                                      const ServerArchiving& present) {
     if (settings.is_off())
-        return std::vector<std::string>{"SET archive_command = 'true'", "RESET restore_command",
-                                        "SET archive_mode = off"};
+        return read_applied(config.state_dir).map([&](const StoredSettings& applied) {
+            return statements_to_stop_archiving(present, applied.settings);
+        });
 
     return open_repository(settings, backup_dir_of(config)).map([&](const std::unique_ptr<Repository>& repository) {
         std::vector<std::string> statements{"SET archive_command = " + node::literal(repository->archive_command()),
                                             "SET restore_command = " + node::literal(repository->restore_command()),
                                             "SET archive_mode = on"};
-        if (!has_timeout) statements.emplace_back("SET archive_timeout = '1min'");
+        if (!present.has_timeout) statements.emplace_back("SET archive_timeout = '1min'");
         return statements;
     });
 }
@@ -139,15 +180,13 @@ Result<StoredSettings> read_applied(const std::string& state_dir) try {
 
 Result<void> apply(const config::Config& config, const StoredSettings& stored) {
     const auto server = local_server(config);
-    const auto present = server.and_then([](const node::HostServer& running) {
-        return query_row(running, "SELECT current_setting('restore_command'), current_setting('archive_timeout')");
-    });
+    const auto present = server.and_then(read_archiving);
     if (!present) return fail(present.error());
     // The agent would put the old command back when it ends the restriction.
-    if (server::parse_wrapper(present->at(0)))
+    if (server::parse_wrapper(present->restore_command))
         return fail(ErrorCode::busy, "restore_command is restricted for a failover", "retry in a minute");
 
-    const auto statements = archiving_statements(config, stored.settings, present->at(1) != "0");
+    const auto statements = archiving_statements(config, stored.settings, *present);
     if (!statements) return fail(statements.error());
     for (const auto& statement : *statements)
         if (const auto set = query_row(*server, "ALTER SYSTEM " + statement); !set) return fail(set.error());
@@ -184,7 +223,7 @@ Result<void> check_archiving_is_free(const config::Config& config, const node::H
 
     const auto& command = row->at(1);
     const bool does_nothing = command.empty() || command == "true" || command == "/bin/true" || command == ":";
-    if (row->at(0) == "off" || does_nothing || applied->version > 0 || may_replace) return {};
+    if (row->at(0) == "off" || does_nothing || is_own_command(command, applied->settings) || may_replace) return {};
     return fail(ErrorCode::refused, "the server archives already, by: " + output::printable(without_secrets(command)),
                 "--replace gives that command up");
 }
