@@ -124,7 +124,11 @@ class Init {
         if (server_.bin_dir != request_.source->bin_dir)
             return fail(ErrorCode::refused, "server " + server_.called() + " has another version than the backup",
                         "remove it, or choose another directory with --pgdata DIR");
-        if (!exists(server_.data_dir + "/postmaster.opts").value_or(true)) return {};
+
+        // A base backup has never run either, and may be the last copy of its data.
+        const auto has_file = [this](const char* name) { return exists(server_.data_dir + name).value_or(true); };
+        if (!has_file("/postmaster.opts") && !has_file("/backup_label") && !has_user_objects(server_.data_dir))
+            return {};
         return fail(ErrorCode::refused,
                     "--restore would replace the server " + server_.called() + ", which has been in use",
                     server_.is_debian_cluster()

@@ -262,8 +262,19 @@ class Join {
                     "stop it and run pgcm join again; its data directory will be kept");
     }
 
+    // A join writes the configuration before it copies any data.
+    bool continues_earlier_join() const {
+        const auto earlier = config::load(request_.config_file);
+        return earlier && earlier->cluster == cluster_.config.cluster && earlier->server.data_dir == server_.data_dir;
+    }
+
     // The clone replaces the directory. An interrupted join has left only configuration files and parts of a server.
     Result<void> check_directory_is_unused() const {
+        if (has_user_objects(server_.data_dir) && !continues_earlier_join())
+            return fail(ErrorCode::refused,
+                        server_.data_dir + " lacks PG_VERSION, but has databases or tables that the clone would delete",
+                        "move that directory away, or choose another one with --pgdata DIR");
+
         const auto names = names_in(server_.data_dir).value_or(Paths{});
         if (std::ranges::any_of(names, server::is_postgres_directory) || is_unfinished_server(server_.data_dir))
             return {};
@@ -375,6 +386,8 @@ class Join {
         if (server_.exists && !is_standby_)
             text += fmt::format("\nIts server will be stopped, and the data directory kept as {}.",
                                 backup_name(server_.data_dir));
+        if (is_standby_)
+            text += "\nIf it has transactions that the primary lacks, it is rewound or cloned, and they are lost.";
         return text;
     }
 

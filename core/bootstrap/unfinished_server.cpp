@@ -29,13 +29,6 @@ bool has_user_oid(const std::string& directory) {
     return std::ranges::any_of(*names, [](const auto& name) { return std::atoll(name.c_str()) >= first_user_oid; });
 }
 
-bool has_user_objects(const std::string& data_dir) {
-    const auto base = data_dir + "/base/";
-    return has_user_oid(base) || has_user_oid(data_dir + "/pg_tblspc") ||
-           std::ranges::any_of(names_in(base).value_or(Paths{}),
-                               [&](const std::string& database) { return has_user_oid(base + database); });
-}
-
 // The backup of a Debian cluster's configuration is one level down, or pg_lsclusters would list it.
 Result<void> move_configuration_aside(const HostServer& server) {
     if (!server.is_debian_cluster() || is_empty_or_missing(server.config_dir())) return {};
@@ -54,6 +47,13 @@ Result<void> move_data_aside(HostServer server) {
 }
 
 }  // namespace
+
+bool has_user_objects(const std::string& data_dir) {
+    const auto base = data_dir + "/base/";
+    return has_user_oid(base) || has_user_oid(data_dir + "/pg_tblspc") ||
+           std::ranges::any_of(names_in(base).value_or(Paths{}),
+                               [&](const std::string& database) { return has_user_oid(base + database); });
+}
 
 bool is_unfinished_server(const std::string& data_dir) {
     std::error_code missing;

@@ -5,6 +5,9 @@
 
 namespace pgcm::bootstrap {
 
+// The files of a database, tablespace or table that initdb has not made. What cannot be read counts as such.
+bool has_user_objects(const std::string& data_dir);
+
 // pgcm began to create this server and was interrupted. It is not running, and has no database or table of a user.
 bool is_unfinished_server(const std::string& data_dir);
 

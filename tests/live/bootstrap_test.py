@@ -277,6 +277,20 @@ class Bootstrap(Scenario):
         self.cluster.pgcm(second, "alter", self.first.name, "nofailover=true").expect(0)  # it lacks that rule
         self.assertEqual(admitted(self.grow(line), "late"), {("host", "192.0.2.0")}, "the line names a standby now")
 
+    def test_join_keeps_a_data_directory_without_its_version_file(self):
+        line = self.cluster.init(self.first)
+        self.cluster.start_agents(self.first)
+        second = self.cluster.add_node()
+        self.first.sql("CREATE TABLE orders AS SELECT 1")
+        self.as_owner(f"{PROGRAMS}/pg_basebackup", "--checkpoint=fast", "-h", self.first.socket, "-p", self.first.port,
+                      "-D", second.data)
+        self.first.sql("DROP TABLE orders")
+        (second.data / "PG_VERSION").unlink()
+        files = sorted(second.data.rglob("*"))
+
+        self.assertIn("lacks PG_VERSION", self.cluster.join(second, line).expect(5).err)
+        self.assertEqual(sorted(second.data.rglob("*")), files)
+
     def test_programs_on_the_path(self):
         folder = self.cluster.base / "bin"
         folder.mkdir()

@@ -158,6 +158,45 @@ class SiteOptions(OneNode):
         self.pgcm(self.primary, *check).expect(0)
 
 
+class SiteArchiving(OneNode):
+    def archive_by_own_command(self):
+        self.own_archive = self.directory("own")
+        self.commands = f"cp %p {self.own_archive}/%f", f"cp {self.own_archive}/%f %p"
+        alter_system(self.primary, archive_mode="on", archive_command=self.commands[0],
+                     restore_command=self.commands[1])
+        self.pgcm(self.primary, "restart", "--yes", self.primary.name).expect(0)
+
+    def assert_own_command_archives(self, node):
+        self.assertEqual((node.value("SHOW archive_command"), node.value("SHOW restore_command")), self.commands)
+        self.assertEqual(node.sql("SELECT name FROM pg_settings WHERE pending_restart"), [])
+        node.sql("SELECT txid_current()")
+        self.assertTrue((self.own_archive / self.switch(node)).exists())
+
+    def test_off_without_a_setup(self):
+        self.archive_by_own_command()
+        self.pgcm(self.primary, "backup", "off", "--yes").expect(0)
+        self.assert_own_command_archives(self.primary)
+
+    def test_a_site_that_has_moved_to_its_own_command(self):
+        self.set_up_backups("--every", "off")
+        self.archive_by_own_command()
+        self.pgcm(self.primary, "backup", "off", "--yes").expect(0)
+        self.assert_own_command_archives(self.primary)
+
+        self.assertIn("archives already", self.setup().expect(5).err)
+        self.assert_own_command_archives(self.primary)
+
+    def test_a_node_that_joins_after_off(self):
+        self.pgcm(self.primary, "backup", "off", "--yes").expect(0)
+        self.archive_by_own_command()
+        self.cluster.add_standbys(self.cluster.init(self.primary), 1)
+        second = self.cluster["p2"]
+        until("it has applied the cluster's backup settings", (second.state / "backup.json").exists, 120)
+        self.cluster.healthy()
+        self.pgcm(self.primary, "switchover", "--yes").expect(0)
+        self.assert_own_command_archives(second)
+
+
 class Trials(OneNode):
     def test_a_trial_does_not_take_the_place_of_production(self):
         self.set_up_backups()
@@ -193,6 +232,22 @@ class Trials(OneNode):
             until("the restore begins", lambda: self.kept(trial))
             self.archive_notes("later")
             self.assertIn("has just been archived", command.result().expect(5).err)
+
+    def test_a_restore_replaces_no_base_backup(self):
+        self.set_up_backups()
+        self.write("only here")
+        host = self.spare_host()
+        run(*host.in_network("pg_basebackup", "--checkpoint=fast", "-h", self.primary.socket, "-p", self.primary.port,
+                             "-D", host.data)).expect(0)
+
+        def assert_refused():
+            files = sorted(host.data.rglob("*"))
+            self.assertIn("would replace the server", self.init_from_backup(host, "--take-over").expect(5).err)
+            self.assertEqual(sorted(host.data.rglob("*")), files)
+
+        assert_refused()
+        (host.data / "backup_label").unlink()
+        assert_refused()
 
     def test_a_clone_does_not_set_up_the_repository_of_its_source(self):
         self.set_up_backups()
