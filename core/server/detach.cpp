@@ -95,13 +95,13 @@ Detail end_and_keep(Site& site, ServerConnection& local) {
 
 Detail set_nobody(Site& site, ServerConnection& local) {
     const Parameters nobody{{"primary_conninfo", ""}};
+    auto done = co_await write_upstream_settings(site, local, nobody);
     if (local.version() >= first_with_reload) {
-        auto loaded = co_await alter_and_reload(local.session(), nobody, site.command_timeout);
+        if (done) done = co_await reload(local.session(), site.command_timeout);
         // Whoever looks from now on sees it, and need not end the stream again.
-        if (loaded) loaded = co_await wait_until_set(local.session(), "primary_conninfo", "", site.command_timeout);
-        co_return with_detail(loaded, "primary_conninfo is empty");
+        if (done) done = co_await wait_until_set(local.session(), "primary_conninfo", "", site.command_timeout);
+        co_return with_detail(done, "primary_conninfo is empty");
     }
-    auto done = co_await alter_system(local.session(), nobody, site.command_timeout);
     if (done) done = co_await restart_standby(site, local);
     co_return with_detail(done, "restarted: before PostgreSQL 13, primary_conninfo needs it");
 }
@@ -120,7 +120,8 @@ Detail end_stream(Site& site, ServerConnection& local) {
     // cannot be skipped, the proof only takes longer.
     (void)co_await skip_archive(site, local);
     auto done = co_await local.order("log in to", "SELECT 1");
-    if (done) done = co_await alter_and_reload(local.session(), changed, site.command_timeout);
+    if (done) done = co_await write_upstream_settings(site, local, changed);
+    if (done) done = co_await reload(local.session(), site.command_timeout);
     if (done) done = co_await prove_end(site);
     co_return with_detail(done, before);
 }

@@ -323,7 +323,7 @@ class Follow {
         const Parameters settings{{"wal_retrieve_retry_interval", "100ms"},
                                   {"primary_slot_name", slot},
                                   {"primary_conninfo", conninfo.str()}};
-        if (done) done = co_await alter_system(local_.session(), settings, site_.command_timeout);
+        if (done) done = co_await write_upstream_settings(site_, local_, settings);
         co_return with_detail(done, conninfo.masked());
     }
 
@@ -431,7 +431,7 @@ asio::awaitable<Result<Conninfo>> write_upstream(Site& site, ServerConnection& l
     Parameters changed;  // each takes several fsyncs
     if (set->rows.at(0).at(1) != request.slot) changed.emplace_back("primary_slot_name", request.slot);
     changed.emplace_back("primary_conninfo", wanted.str());
-    const auto written = co_await alter_system(local.session(), changed, site.command_timeout);
+    const auto written = co_await write_upstream_settings(site, local, changed);
     if (!written) co_return fail(written.error());
     co_return wanted;
 }

@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "os/host.hpp"
+#include "server/alter_system.hpp"
 #include "server/replay_progress.hpp"
 
 namespace pgcm::server {
@@ -100,6 +101,16 @@ asio::awaitable<postgres::Answer<std::string>> read_wal(Site& site, const Connin
     const auto opened = co_await session.connect(for_replication(server), site.command_timeout);
     if (!opened) co_return tl::unexpected(opened.error());
     co_return co_await session.read_wal(end.timeline, from, end.lsn.value - from.value, site.command_timeout);
+}
+
+asio::awaitable<Result<void>> write_upstream_settings(Site& site, ServerConnection& local, Parameters settings) {
+    const auto altered = co_await alter_system(local.session(), settings, site.command_timeout);
+    constexpr std::string_view insufficient_privilege = "(42501)";
+    const bool is_denied = !altered && altered.error().what.ends_with(insufficient_privilege);
+    if (!is_denied || !site.server.settings().managed) co_return altered;
+
+    const auto written = co_await site.server.data().set_parameters(std::move(settings));
+    co_return written ? written : altered;
 }
 
 Conninfo for_replication(Conninfo conninfo) {

@@ -1,6 +1,7 @@
 #pragma once
 // What follow, detach and rejoin check before the local standby gets another upstream, or none.
 
+#include "server/data_directory/auto_conf.hpp"
 #include "server/operations.hpp"
 #include "server/server_connection.hpp"
 
@@ -8,6 +9,10 @@ namespace pgcm::server {
 
 // The same server, by a session that may also read WAL.
 Conninfo for_replication(Conninfo conninfo);
+
+// Writes primary_conninfo and the like on the local server, for the next reload. If pgcm's role may not, it edits
+// postgresql.auto.conf: a standby that does not stream would never receive the GRANT, and strict commits wait for it.
+asio::awaitable<Result<void>> write_upstream_settings(Site& site, ServerConnection& local, Parameters settings);
 
 // Ends the stream of the local standby (13 and later). Returns when no walreceiver runs, and the startup process, which
 // alone starts walreceivers, has read a primary_conninfo that leads nowhere. Gives back the old primary_conninfo; empty

@@ -113,5 +113,22 @@ class Readiness(DefaultCluster):
         self.cluster.wait_primary(self.primary).sql("INSERT INTO acknowledged DEFAULT VALUES", 30)
 
 
+class RevokedGrant(DefaultCluster):
+    def test_a_failover_repoints_the_standbys_all_the_same(self):
+        """A GRANT on the new primary could not reach them."""
+        self.wait_for_promises()
+        self.primary.sql("REVOKE ALTER SYSTEM ON PARAMETER primary_conninfo FROM pgcm; CREATE TABLE acknowledged ()")
+        for node in self.cluster:
+            until("the change is replayed", lambda: node.value("SELECT to_regclass('acknowledged')"))
+
+        self.cluster.lose_host(self.primary)
+        successor = self.cluster.wait_primary(self.primary)
+        successor.sql("INSERT INTO acknowledged DEFAULT VALUES", 30)
+
+        successor.sql("GRANT ALTER SYSTEM ON PARAMETER primary_conninfo TO pgcm")
+        self.cluster.start_agents(self.primary)
+        self.assertIs(self.cluster.healthy(180), successor)
+
+
 if __name__ == "__main__":
     main()
