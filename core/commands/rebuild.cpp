@@ -49,17 +49,21 @@ class RebuildCommand {
             return fail(ErrorCode::refused, primary_.str() + " is the primary",
                         "make another node primary first: pgcm switchover");
 
-        const auto* node = cluster_.view().find(node_);
-        if (!options_.restarts && node != nullptr &&
-            failover::may_keep_lost_commits(*node, cluster_.view(), config().policy))
-            return fail(ErrorCode::refused,
-                        node_.str() + " may have commits that the takeover has left behind (commits_kept)",
-                        "copy the rows that you need, then run `pgcm demote` on its host");
+        if (!options_.restarts)
+            if (auto expendable = check_keeps_no_commits(); !expendable) return expendable;
 
         auto ready = operation::check_agent_can_act(cluster_.view(), node_);
         if (!ready && !options_.restarts)
             ready.error().hint += "; without an agent, run `pgcm demote --method basebackup` on its host";
         return ready;
+    }
+
+    Result<void> check_keeps_no_commits() const {
+        const auto* node = cluster_.view().find(node_);
+        if (node == nullptr || !failover::may_keep_lost_commits(*node, cluster_.view(), config().policy)) return {};
+        return fail(ErrorCode::refused,
+                    node_.str() + " may have commits that the takeover has left behind (commits_kept)",
+                    "copy the rows that you need, then run `pgcm demote` on its host");
     }
 
     std::string plan() const {
@@ -70,7 +74,7 @@ class RebuildCommand {
                            node_.str(), primary_.str());
     }
 
-    // Its agent does the work, and withdraws the request when it has succeeded or failed.
+    // Its agent does the work, and then withdraws the request or replaces it by its error. One of 0.2.0 only withdraws.
     Result<void> ask_and_wait() {
         const auto started_before = standby_start_time();
         const RebuildRequest request{node_, operation::user_and_host(),
@@ -99,7 +103,12 @@ class RebuildCommand {
         using enum operation::AgentRequest::State;
         co_await cluster_.refresh();
         const auto text = co_await stored.read();
+        if (const auto failure = postgres::parse_declined(text.value_or("")))
+            co_return fail(fmt::format("could not rebuild {}: {}", node_.str(), failure->what),
+                           failure->hint.empty() ? "on that node's host: pgcm history" : failure->hint);
         if (text && postgres::parse_rebuild(*text) != request) co_return taken;
+        // A server that was down at the request shows this only once its agent has started it.
+        if (auto expendable = check_keeps_no_commits(); !expendable) co_return fail(expendable.error());
 
         const auto now = cluster_.clock().now();
         const auto ready = text ? operation::check_agent_can_act(cluster_.view(), node_) : fail(text.error());

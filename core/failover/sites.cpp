@@ -203,7 +203,7 @@ void keep_lost_commits(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     auto& actions = context.decision.actions;
     const auto rejoin = std::ranges::find(actions, ActionKind::rejoin, &Action::kind);
-    if (!state.predates_recovery || rejoin == actions.end() || rejoin->value == asked_anew) return;
+    if (!state.predates_recovery || rejoin == actions.end()) return;
     if (view.host && view.host->rewinding) return;  // the data is gone already
 
     if (!state.has_lost_commits) {

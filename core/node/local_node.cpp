@@ -277,7 +277,7 @@ class LocalExecutor final : public ActionExecutor {
         co_return told(co_await server::rejoin(site, std::move(request)));
     }
 
-    // The request is withdrawn after a failure too, or a copy that cannot succeed would be repeated for ever.
+    // The request ends after a failure too, or a copy that cannot succeed would be repeated for ever.
     asio::awaitable<Result<std::string>> rebuild(server::Site& site, NodeName to, const View& view) {
         server::RejoinRequest request{to,
                                       reach(to),
@@ -298,7 +298,9 @@ class LocalExecutor final : public ActionExecutor {
         auto report = told(co_await server::rejoin(site, std::move(request)));
         if (dry_run_ || (!report && report.error().code == ErrorCode::interrupted)) co_return report;
         primary.session().close();  // it may have been lost during the clone
-        const auto kept = co_await server::keep_role_setting(primary, postgres::rebuild_setting, "");
+        // The old data directory may be started again, which the command could not tell from a new clone.
+        std::string outcome = report ? "" : postgres::declined_text(report.error());
+        const auto kept = co_await server::keep_role_setting(primary, postgres::rebuild_setting, std::move(outcome));
         if (report && !kept) co_return fail(kept.error());
         co_return report;
     }

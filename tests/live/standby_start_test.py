@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from archiving_cluster import ArchivingCluster, alter_system, append
+from default_cluster import DefaultCluster
 from held_programs import HeldPrograms
 from scenario import Scenario, main
 from waiting import until
@@ -164,6 +165,20 @@ class Clones(Scenario):
         append(self.standby.data / "postgresql.auto.conf", f"restore_command = '{restore_command}'\n")
         self.cluster.replicating()
         self.assertTrue((self.standby.data / "first clone").exists())
+
+
+class FailedRebuild(DefaultCluster):
+    def test_it_is_reported_although_the_old_data_streams_again(self):
+        standby = self.standbys[0]
+        self.cluster.end_agents(standby)
+        append(standby.toml, '\n[commands]\nbasebackup = ["false"]\n')
+        self.cluster.start_agents(standby)
+        self.cluster.healthy()
+        directory = os.stat(standby.data).st_ino
+
+        output = self.cluster.pgcm(self.primary, "rebuild", "--yes", standby.name).expect(1)
+        self.assertRegex(output.err, f"could not rebuild {standby.name}: .*false")
+        self.assertEqual(os.stat(standby.data).st_ino, directory)
 
 
 if __name__ == "__main__":

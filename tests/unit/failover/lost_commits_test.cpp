@@ -49,10 +49,15 @@ struct LeftBehind : TwoSites {
     bool gives_way() { return actions() == std::vector{saving_rejoin}; }
 };
 
+TEST_F(LeftBehind, KeepsItsCommitsDespiteARequestedRebuild) {
+    stop(e());
+    EXPECT_EQ(std::ranges::count(actions(asked_anew), ActionKind::rejoin, &Action::kind), 0);
+}
+
 TEST_F(LeftBehind, RejoinsOnlyIfThatDiscardsNoCommit) {
     state.has_lost_commits = false;
     EXPECT_EQ(actions(), std::vector{checked_rejoin});
-    EXPECT_EQ(actions(asked_anew).at(0).value, asked_anew);
+    EXPECT_EQ(actions(asked_anew), std::vector{checked_rejoin}) << "`pgcm rebuild` cannot check a stopped server";
 
     view.host->rewinding = true;
     EXPECT_EQ(actions().at(0).value, "");
