@@ -99,11 +99,18 @@ class PauseCommand {
             tell(StepState::skipped, what, "it is not paused");
             co_return answer_;
         }
-        if (!request_.ends && now && holds(*now, answer_.view)) {
-            tell(StepState::skipped, what, "it is paused already " + words_of(*now));
-            co_return answer_;
+
+        const bool is_paused = now && holds(*now, answer_.view);
+        auto pause = request_.ends || is_paused ? *now : wanted();
+        if (!request_.ends && is_paused) {
+            // Otherwise the agents would resume in the middle of the work for which this pause was requested.
+            const auto until = wanted().until;
+            if (until.value_or(WallTime::max()) <= pause.until.value_or(WallTime::max())) {
+                tell(StepState::skipped, what, "it is paused already " + words_of(pause));
+                co_return answer_;
+            }
+            pause.until = until;
         }
-        const auto pause = request_.ends ? *now : wanted();
         if (!request_.dry_run) {
             server::ServerConnection peer{co_await asio::this_coro::executor, observer_.resolver(),
                                           config_.reach(*config_.find(primary.node)), primary.node.str(),
@@ -112,8 +119,8 @@ class PauseCommand {
             const auto kept = co_await server::keep_role_setting(peer, postgres::pause_setting, std::move(text));
             if (!kept) co_return fail(kept.error());
         }
-        tell(request_.dry_run ? StepState::planned : StepState::done, what,
-             (request_.ends ? "it was paused " : "") + words_of(pause));
+        const auto* state = request_.ends ? "it was paused " : is_paused ? "paused already, and extended: " : "";
+        tell(request_.dry_run ? StepState::planned : StepState::done, what, state + words_of(pause));
         co_return answer_;
     }
 
