@@ -33,13 +33,18 @@ void replace_directory(std::string& line, const std::string& old_path, const std
     }
 }
 
-// What the server or pgcm has made in a data directory, or in a folder of it.
-bool is_generated(const std::string& name) {
+// What the server or pgcm has made in a data directory. In a folder of the site, that can only be logs.
+bool is_generated(const TreeEntry& entry) {
+    const auto name = base_name(entry.path);
+    const bool is_server_log = name.starts_with("postgresql") && (name.ends_with(".log") || name.ends_with(".csv"));
+    if (is_server_log || name == "lost+found") return true;
+    if (entry.below != "/" + name) return false;
+
     constexpr auto names = std::to_array<std::string_view>(
-        {"PG_VERSION", "postgresql.auto.conf", "current_logfiles", "log", "pg_log", "lost+found", "core"});
+        {"PG_VERSION", "postgresql.auto.conf", "current_logfiles", "log", "pg_log", "core"});
     constexpr auto beginnings = std::to_array<std::string_view>(
         {"postmaster.", "backup_label", "backup_manifest", "tablespace_map", "pgsql_tmp", "pgcm", ".s.PGSQL."});
-    constexpr auto endings = std::to_array<std::string_view>({".signal", ".log", ".csv"});
+    constexpr auto endings = std::to_array<std::string_view>({".signal", ".log"});
     if (server::is_configuration(name)) return name == "postgresql.auto.conf";
     return server::is_postgres_directory(name) || std::ranges::count(names, name) > 0 ||
            std::ranges::any_of(beginnings, [&](auto beginning) { return name.starts_with(beginning); }) ||
@@ -51,7 +56,7 @@ bool may_be_site_file(const TreeEntry& entry) {
     if (entry.below.empty()) return true;
     const auto name = base_name(entry.path);
     // A link to the logs is kept as one; only links that are not followed have this kind.
-    if (is_generated(name)) return (name == "log" || name == "pg_log") && entry.facts.kind == FileKind::other;
+    if (is_generated(entry)) return (name == "log" || name == "pg_log") && entry.facts.kind == FileKind::other;
     if (entry.facts.kind == FileKind::directory)
         return !is_mount_point(entry.path) && !exists(entry.path + "/PG_VERSION").value_or(false);
     return entry.facts.size <= largest_configuration || server::is_configuration(entry.path);
@@ -256,7 +261,7 @@ std::vector<std::string> carry_over_warnings(const Copy& from, const Copy& to) {
     Paths missing, unlinked;
     const auto compare = [&](const std::string& source, const std::string& target) {
         const auto is_in_both = [&](const TreeEntry& entry) {
-            if (!entry.below.empty() && is_generated(base_name(entry.path))) return false;
+            if (!entry.below.empty() && is_generated(entry)) return false;
             const bool is_carried = facts_of(target + entry.below, Links::themselves).has_value();
             if (!is_carried) missing.push_back(entry.path);
             if (is_carried && is_link(entry.path) && !is_link(target + entry.below)) unlinked.push_back(entry.path);

@@ -162,8 +162,22 @@ class NodeChecker {
         note(check_replication(config_, *server, old_.version, check_));
         note(check_archive(*server));
         if (!check_.is_primary) return {};
+        note(check_archiver_works(*server));
         note(check_binary_upgrade(old_));
         return check_bootstrap_login(*server, survey_.superuser);
+    }
+
+    // A shutdown gives up on a failing archiver, and the new version never archives the old one's WAL.
+    static Result<void> check_archiver_works(const node::HostServer& server) {
+        const auto stuck = node::query_as_superuser(server, R"(
+SELECT last_failed_wal FROM pg_stat_archiver, pg_ls_archive_statusdir() waiting
+ WHERE waiting.name = last_failed_wal || '.ready' AND current_setting('archive_mode') <> 'off')");
+        if (!stuck) return fail(stuck.error());
+        if (stuck->rows.empty()) return {};
+        return fail(ErrorCode::refused,
+                    fmt::format("archiving {} fails, so the upgrade would leave a gap in the WAL archive",
+                                stuck->single().value_or("")),
+                    "repair it, or give that WAL up: pgcm settings archive_command=true");
     }
 
     Result<void> check_archive(const node::HostServer& server) {

@@ -97,6 +97,22 @@ class Check(Site):
                           "--restart", "--yes", seconds=120).expect(0)
         self.to_17("--check", "--set", restore, "--set", "archive_command=true /archive/17/%f").expect(0)
 
+    def test_an_archiver_that_fails(self):
+        node = self.alone()
+        archive = self.cluster.dir / "archive"
+        self.cluster.pgcm(node, "settings", "archive_mode=on", f"archive_command=cp %p {archive}/%f", "--restart",
+                          "--yes", seconds=120).expect(0)
+        node.sql("CREATE TABLE unarchived ()")
+        node.sql("SELECT pg_switch_wal()")
+        until("archiving fails", lambda: node.value("SELECT failed_count FROM pg_stat_archiver") > 0)
+        check = "--check", "--set", f"archive_command=cp %p {archive}/17/%f"
+        self.assertIn("would leave a gap", str(self.to_17(*check).expect(5).json["nodes"][0]["problems"]))
+
+        self.cluster.folder(archive)
+        node.sql("SELECT pg_switch_wal(), pg_reload_conf()")
+        until("it has caught up", lambda: not list((node.data / "pg_wal/archive_status").glob("*.ready")), 120)
+        self.to_17(*check).expect(0)
+
     def test_logical_slot_that_is_behind(self):
         node = self.alone()
         node.sql("CREATE TABLE fed (id int)")
@@ -222,16 +238,24 @@ class Files(Site):
         for name in ("conf.d", "log"):
             self.cluster.folder(node.data / name)
         self.cluster.file(node.data / "large.dump", 2_000_000 * "x")
+        self.cluster.folder(node.data / "import")
+        self.cluster.folder(node.data / "import/base")
+        own = ["rates.csv", "import/rates.csv", "import/load.log", "import/pgcm-hook.sh", "import/base/schema.sql"]
+        for name in own:
+            self.cluster.file(node.data / name, name)
+        self.cluster.file(node.data / "import/large.csv", 2_000_000 * "x")
         self.move_while_stopped(node, [(node.data / name, site / name) for name in ("pg_hba.conf", "conf.d", "log")])
         self.settle()
 
         plan = self.to_17().expect(0).err
-        self.assertIn(f"deletes the old copy: {node.data}/large.dump", plan)
+        named = re.search(r"deletes the old copy: ([^\\\n]*)", plan)[1].split(", ")
+        self.assertCountEqual(named, [f"{node.data}/large.dump", f"{node.data}/import/large.csv"])
         self.assertIn(f"do not reach: {node.data}/conf.d", plan)
         self.settle()
         self.upgrade("--finish").expect(0)
         for name in ("pg_hba.conf", "log"):
             self.assertEqual((node.data / name).resolve(strict=True), site / name)
+        self.assertEqual([(node.data / name).read_text() for name in own], own)
 
     def test_linked_data_directory_and_wal_stay_on_their_disks(self):
         self.found()
