@@ -241,6 +241,15 @@ Term term_asked_by(const NodeName& node, const Word& word) {
     return word.misses && has_asked_since ? word.above : 0;
 }
 
+// How long a promise takes is not known, for a voter's disk may be slow. So the time doubles with each term that has
+// elected nobody.
+milliseconds backoff(const State& state, const Policy& policy, std::int64_t rank) {
+    constexpr milliseconds longest = 8s;
+    auto time = rank * time_per_rank(policy);
+    for (auto failed = bound_by_wal(state) + 1; failed < state.asked && time < longest; ++failed) time *= 2;
+    return std::min(time, longest);
+}
+
 // Two that ask in turn would take the promises from each other for ever: who was outbid gives the other one time. Of
 // two with the same term, the later one in the membership is outbid.
 bool was_outbid(DecisionContext& context) {
@@ -250,7 +259,7 @@ bool was_outbid(DecisionContext& context) {
         const auto term = term_asked_by(node.node, word_of(node.node, view, policy).value_or(Word{}));
         const bool outbids = std::pair{term, place} > std::pair{state.asked, place_of(node.node, policy)};
         const auto until =
-            state.asked_at.value_or(BootTime{}) + (place + 1) * time_per_rank(policy) + 6 * round_trip_to(&node);
+            state.asked_at.value_or(BootTime{}) + backoff(state, policy, place + 1) + 6 * round_trip_to(&node);
         if (!outbids || view.at >= until) continue;
 
         context.wait(Rule::rank_waits, until, {{"rank", place + 1}});

@@ -238,6 +238,8 @@ Decision Failover::decide_on(View& view, double random) {
     if (last_primary != state_.last_primary)
         for (const auto kind : {ActionKind::follow, ActionKind::rejoin}) settled(kind);
     state_.promises_kept = keeps_promises(stored_, state_);
+    // The candidate's time begins when it can see the promise.
+    if (stored_.promise != state_.promise) state_.promised_at = view.at;
     if (lease_) remember_unleased(view);
     newest_seen_.reset();
     for (const auto& node : view.nodes)

@@ -37,6 +37,18 @@ TEST(PersistFirst, a_promise_is_neither_published_nor_followed_before_it_is_on_d
     EXPECT_FALSE(agent.state().promotes);
 }
 
+TEST(PersistFirst, the_time_of_the_candidate_begins_when_the_promise_is_on_disk) {
+    Promiser agent;
+    agent.now += 3s;
+    agent.turn();
+    agent.learn(StateWritten{});
+    const auto written_at = agent.now;
+    agent.now += 1s;
+    agent.turn();
+    EXPECT_EQ(agent.state().asked, 0U);
+    EXPECT_EQ(agent.state().promised_at, written_at);
+}
+
 TEST(PersistFirst, no_promise_rests_on_a_probe_from_before_the_last_repoint) {
     PromisingAgent agent;
     agent.b().reach = Reach::accepting;

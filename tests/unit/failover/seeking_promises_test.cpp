@@ -69,6 +69,19 @@ TEST_F(TheCandidatesTerm, WaitsForARivalThatStillShowsAnOlderPromise) {
     EXPECT_EQ(decide().promises, promise(9, "b"));
 }
 
+TEST_F(TheCandidatesTerm, WaitsTwiceAsLongAfterEachTermThatElectedNobody) {
+    const std::map<Term, milliseconds> waits{{6, 400ms}, {7, 800ms}, {9, 3200ms}, {11, 8s}, {2'000'000, 8s}};
+    for (const auto& [term, wait] : waits) {
+        ask(term);
+        says("c", fmt::format("promises misses_primary above={0} promise={0}:c wal=5:0/4FFF", term + 1));
+        state.asked_at = view.at;
+        pass(wait - 1ns);
+        EXPECT_FALSE(decide().promises) << term;
+        pass(1ns);
+        EXPECT_EQ(decide().promises, promise(term + 2, "b")) << term;
+    }
+}
+
 TEST_F(TheCandidatesTerm, ExceedsWhatBindsAnotherNode) {
     says("c", "promises misses_primary above=6");
     EXPECT_EQ(decide().promises, promise(7, "b"));
