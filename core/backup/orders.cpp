@@ -46,6 +46,7 @@ class BackupOrderHandler {
                 return check_is_idle()
                     .and_then([this] { return remove_kept_copies(config_); })
                     .map([](const auto& text) { return json(text); });
+            case Order::finished: return finished_copies(config_).map([](const auto& names) { return json(names); });
         }
         return done.map([] { return json(); });
     }

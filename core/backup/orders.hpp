@@ -18,7 +18,8 @@ enum class Order {
     begin,
     record,
     kept,
-    finish
+    finish,
+    finished
 };
 constexpr const char* order_key(Order /*order*/) {
     return "backup_order";

@@ -49,8 +49,9 @@ class RestoreCommand : operation::Command {
     }
 
     Result<PlannedOperation> undo() {
-        const auto kept = find_participants().and_then([this] { return read_kept(); });
+        auto kept = find_participants().and_then([this] { return read_kept(); });
         if (!kept) return fail(kept.error());
+        drop_finished(*kept);
         if (kept->empty())
             return fail(ErrorCode::refused, "there is no restore to undo",
                         "an undo works until `pgcm restore --finish`");
@@ -145,6 +146,14 @@ class RestoreCommand : operation::Command {
         return kept;
     }
 
+    // A node that was down during a --finish still has the copies of that restore.
+    void drop_finished(Kept& kept) {
+        for (const auto& node : nodes_) {
+            const auto names = agents_.send(node, Order::finished);  // an agent of 0.2.0 does not know this order
+            for (const auto& name : names.value_or(nlohmann::json::array())) kept.erase(name.get<std::string>());
+        }
+    }
+
     Result<RestorePlan> find_plan(const Target& target) {
         if (target.lsn && !target.timeline) {
             const auto kept = read_kept();
@@ -194,7 +203,7 @@ class RestoreCommand : operation::Command {
         if (!absent_.empty())
             text += fmt::format(
                 "\nNot restored, because its server or its agent is down: {}. Until its agent has rewound or cloned "
-                "it, its server can show the discarded data.",
+                "it, its server can show the discarded data. As the primary, it would let backups expire.",
                 fmt::join(absent_, ", "));
         agents_.close(primary());  // while the operator reads the plan
         return Command::carry_out(operation, text, no_deadline, [&] {

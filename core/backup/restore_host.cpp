@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <set>
+
 #include "backup/backup_worker.hpp"
 #include "config/load.hpp"
 #include "model/assert.hpp"
@@ -10,6 +12,7 @@
 #include "node/local_node.hpp"
 #include "node/recovery.hpp"
 #include "node/state_store.hpp"
+#include "postgres/conninfo.hpp"
 #include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/used_places.hpp"
 
@@ -24,6 +27,18 @@ Result<void> update_kept_marker(const config::Config& config) {
     });
 }
 
+std::string finished_path(const config::Config& config) {
+    return config.state_dir + "/restore.finished";
+}
+
+Result<void> record_as_finished(const config::Config& config, const std::vector<std::string>& names) {
+    return finished_copies(config).and_then([&](const std::vector<std::string>& earlier) {
+        std::set all(earlier.begin(), earlier.end());
+        all.insert(names.begin(), names.end());
+        return write_file(finished_path(config), fmt::format("{}", fmt::join(all, "\n")));
+    });
+}
+
 }  // namespace
 
 SideCopy side_copy_of(const config::Config& config, const std::string& name) {
@@ -34,9 +49,16 @@ Result<std::vector<std::string>> kept_copies(const config::Config& config) {
     return server::side_copy_names(node::server_files(config), std::string{server::kept_copy_prefix});
 }
 
+Result<std::vector<std::string>> finished_copies(const config::Config& config) {
+    return read_file(finished_path(config)).map([](const std::optional<std::string>& text) {
+        return postgres::split(text.value_or(""), '\n');
+    });
+}
+
 Result<std::string> remove_kept_copies(const config::Config& config) {
     const auto names = kept_copies(config);
     if (!names) return fail(names.error());
+    if (const auto recorded = record_as_finished(config, *names); !recorded) return fail(recorded.error());
 
     std::vector<std::string> removed, left;
     for (const auto& name : *names) {

@@ -11,6 +11,8 @@ inline const std::string restored_copy_name = "restored";
 
 // Oldest first.
 Result<std::vector<std::string>> kept_copies(const config::Config& config);
+// The names of those that this host has ever begun to remove. A node that was down then still has them.
+Result<std::vector<std::string>> finished_copies(const config::Config& config);
 // Returns what it has removed, in words.
 Result<std::string> remove_kept_copies(const config::Config& config);
 SideCopy side_copy_of(const config::Config& config, const std::string& name);

@@ -111,7 +111,8 @@ pgcm_planned_test(upgrade_early_17 "root;micromamba" upgrade_site EarlySeventeen
 
 set(group backup)
 pgcm_planned_test(archive_gap root archive_gap)
-pgcm_planned_test(backup_setup root backup SetUp AsynchronousArchiving Layouts SiteProgram RotatedKey NewCluster)
+pgcm_planned_test(backup_setup root backup SetUp AsynchronousArchiving Layouts SiteProgram RotatedKey NewCluster
+    MissedFinish)
 pgcm_planned_test(manual_backup hosts manual_backup)
 pgcm_planned_test(backup_upgrade root backup MajorUpgrade)
 

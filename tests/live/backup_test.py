@@ -272,6 +272,28 @@ class Restore(BackedUp):
         self.assertEqual([self.kept(node) for node in self.cluster], [[]] * 3)
 
 
+class MissedFinish(BackedUp):
+    def test_an_undo_ignores_the_copy_of_a_node_that_was_down(self):
+        self.set_up_backups()
+        self.restore("--to", self.write("first"))
+        absent = self.cluster["p3"]
+        self.cluster.lose_host(absent)
+        self.pgcm(self.primary, "restore", "--yes", "--finish").expect(0)
+        self.bring_back(absent)
+        self.pgcm(absent, "switchover", "--yes", "--to", absent.name).expect(0)
+        self.assertIs(self.settle(), absent)
+        self.assertEqual(len(self.kept(absent)), 1)
+        self.assertIn("no restore to undo", self.pgcm(absent, "restore", "--undo", "--dry-run").expect(5).err)
+
+        target = self.write("second")
+        self.write("third")
+        self.restore("--to", target)
+        self.restore("--undo")
+        self.assert_notes(["first", "second", "third"])
+        self.restore("--finish")
+        self.assertEqual([self.kept(node) for node in self.cluster], [[]] * 3)
+
+
 class AsynchronousArchiving(BackedUp):
     def repository_flags(self):
         options = self.cluster.dir / "pgbackrest.conf"
