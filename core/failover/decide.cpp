@@ -111,8 +111,7 @@ bool answers_rebuild(DecisionContext& context) {
 }
 
 void keep_sync_names(DecisionContext& context) {
-    // A host that has lost its membership file may take itself for the only node.
-    if (context.policy.members == Edition{} && context.local.members != Edition{}) return;
+    if (has_lost_membership(context.local, context.policy)) return;
     if (adapt_sync_names(context)) return;
 
     auto names = sync_names(context.local, context.view, context.state, context.policy);

@@ -154,6 +154,10 @@ std::optional<std::string> sync_names_when_primary(const NodeName& standby, cons
     return wanted_names(names_of(standby, policy, anyone), policy);
 }
 
+bool has_lost_membership(const Observation& local, const Policy& policy) {
+    return policy.members == Edition{} && local.members != Edition{};
+}
+
 SyncNames sync_names(const Observation& primary, const View& view, const State& state, const Policy& configured) {
     const auto policy = without_maintenance(configured, primary, view);
     const auto current = primary.synchronous_standby_names.value_or("");

@@ -173,6 +173,40 @@ class LostDirectories(WithApplication):
         self.assert_heals()
 
 
+class LostMembership(DefaultCluster):
+    """The configuration file of the first node lists no other node."""
+
+    def lose_membership(self):
+        node = self.cluster["p1"]
+        self.cluster.kill_agents(node)
+        (node.state / "members.json").unlink()
+        return node
+
+    def assert_refused_until_restored(self, node, output):
+        self.assertIn("members.json is missing", output.expect(5).err)
+        self.cluster.start_agents(node)
+        until("the file", (node.state / "members.json").exists)
+
+    def test_1_sync_standby_does_not_release_commits(self):
+        names = self.primary.value("SHOW synchronous_standby_names")
+        self.cluster.pgcm(self.primary, "pause").expect(0)
+        node = self.lose_membership()
+        output = self.cluster.pgcm(node, "sync-standby")
+        self.assertEqual(node.value("SHOW synchronous_standby_names"), names)
+        self.assert_refused_until_restored(node, output)
+        self.cluster.pgcm(node, "resume").expect(0)
+        self.cluster.healthy()
+
+    def test_2_promote_makes_no_second_primary(self):
+        self.cluster.pgcm(self.primary, "switchover", "--yes", "--to", "p2").expect(0)
+        self.cluster.healthy()
+        node = self.lose_membership()
+        output = self.cluster.pgcm(node, "promote", "--yes")
+        self.assertTrue(node.value("SELECT pg_is_in_recovery()"))
+        self.assert_refused_until_restored(node, output)
+        self.cluster.healthy()
+
+
 class FailedVolume(WithApplication):
     def test_the_primary_is_replaced_without_a_storm_of_fences(self):
         self.primary.disk.shut_down()
