@@ -284,13 +284,13 @@ class Init {
             if (!retention) return fail(retention.error());
             settings_.insert(settings_.end(), retention->begin(), retention->end());
         }
-        if (request_.dry_run) return {};
 
         if (auto alone = check_other_failover_tool(); !alone) return alone;
         // The server would neither reload such a file nor start with it.
         if (!state_.hba_error.empty())
             return fail(ErrorCode::refused, "pg_hba.conf is invalid at " + state_.hba_error, "correct that line");
-        if (state_.has_clients && need_restart(settings_) && !request_.restart)
+        // A dry run shows the restart in its plan; the clients may be gone by then.
+        if (state_.has_clients && need_restart(settings_) && !request_.restart && !request_.dry_run)
             return fail(ErrorCode::refused,
                         "setting " + words_of(settings_) + " requires a restart, and clients are connected",
                         "use --restart to restart the server and disconnect its clients");

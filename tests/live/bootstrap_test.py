@@ -110,6 +110,15 @@ class Bootstrap(Scenario):
         self.addCleanup(promoter.join)
         self.pgcm(node, "init", "--yes", "--dry-run").expect(0)
 
+    def test_a_dry_run_of_init_finds_what_init_refuses(self):
+        self.existing_server()
+        node = self.first
+        node.sql("CREATE ROLE replicator PASSWORD 'only the site knows it'")
+        self.assertIn("password of role replicator", self.pgcm(node, "init", "--yes", "--dry-run").expect(5).err)
+        with open(node.data / "pg_hba.conf", "a") as rules:
+            rules.write("hots all all 10.0.0.0/8 md5\n")
+        self.assertIn("pg_hba.conf is invalid", self.pgcm(node, "init", "--yes", "--dry-run").expect(5).err)
+
     def test_only_generated_passwords_skip_key_stretching(self):
         self.existing_server()
         self.passfile.write_text("*:*:*:replicator:chosen\n")
