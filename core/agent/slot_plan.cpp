@@ -160,17 +160,12 @@ class SlotPlanner {
         }
     }
 
-    // With another prefix, a node's slot that the ledger does not list cannot be told from the site's own.
-    bool has_our_prefix(const std::string& slot) const {
-        return policy_.slot.starts_with("pgcm_") && slot.starts_with("pgcm_");
-    }
-
     void maintain_on_standby(const Slot& slot) {
         const auto member = members_.find(slot.name);
         if (member != members_.end() && waits_here_for(*member->second, slot.name)) return;
 
         const auto origin = plan_.ledger.at(slot.name).origin;
-        const bool is_of_a_node = origin == SlotOrigin::member || has_our_prefix(slot.name);
+        const bool is_of_a_node = origin == SlotOrigin::member || has_own_prefix(policy_.slot, slot.name);
         if (!is_of_a_node && origin != SlotOrigin::copy) return;
 
         const auto source = source_slot(slot.name);
@@ -230,7 +225,7 @@ class SlotPlanner {
                                       [this](const FailoverSlot& slot) { return !is_name_taken(slot.name); });
         for (const auto& slot : primary_->slots) {
             // The server of a removed node may still point here, and would keep a copy of its slot active for ever.
-            const bool is_of_a_node = members_.contains(slot.name) || has_our_prefix(slot.name);
+            const bool is_of_a_node = members_.contains(slot.name) || has_own_prefix(policy_.slot, slot.name);
             const bool is_wanted = is_permanent_physical(slot) && !is_invalidated(slot) && !is_of_a_node;
             if (room <= 0 || !is_wanted || is_name_taken(slot.name)) continue;
 

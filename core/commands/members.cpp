@@ -18,6 +18,7 @@
 #include "failover/membership/members.hpp"
 #include "model/load_balancers.hpp"
 #include "model/login.hpp"
+#include "model/slot_names.hpp"
 #include "monitor/observer.hpp"
 #include "node/pooler/console.hpp"
 #include "operation/preconditions.hpp"
@@ -254,15 +255,17 @@ class MembersCommand {
         co_return fail(ErrorCode::usage, member_.str() + " is not a node of the cluster", hint);
     }
 
-    // A removal was interrupted before its last step. A misspelled name may map to the slot of a member.
+    // A removal was interrupted before its last step. A misspelled name may map to the slot of a member, or,
+    // without our prefix, to one of the site's own.
     bool has_leftover_slot() const {
         const auto slot = slot_name(config_.server.slot, member_);
         const auto uses_slot = [&](const auto& node) { return slot_name(config_.server.slot, node.name) == slot; };
         const auto has_slot = [&](const Observation* primary) {
             const auto& inventory = primary->inventory;
-            return inventory && inventory->slots && std::ranges::count(*inventory->slots, slot, &Slot::name) > 0;
+            const auto is_it = [&](const Slot& found) { return found.name == slot && found.physical; };
+            return inventory && inventory->slots && std::ranges::any_of(*inventory->slots, is_it);
         };
-        return std::ranges::none_of(config_.nodes, uses_slot) &&
+        return has_own_prefix(config_.server.slot, slot) && std::ranges::none_of(config_.nodes, uses_slot) &&
                std::ranges::any_of(primaries(answer_.view, cluster_system(answer_.view)), has_slot);
     }
 

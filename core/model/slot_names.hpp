@@ -15,6 +15,11 @@ inline std::string slot_pattern(std::string_view naming) {
     return std::string{naming.substr(0, naming.find('\n'))};
 }
 
+// With another prefix, the name does not tell a node's slot from one of the site's own.
+inline bool has_own_prefix(std::string_view naming, std::string_view slot) {
+    return naming.starts_with("pgcm_") && slot.starts_with("pgcm_");
+}
+
 inline void add_explicit_slot(std::string& naming, const NodeName& node, const std::string& slot) {
     naming += "\n" + node.str() + "\t" + slot;
 }

@@ -47,5 +47,35 @@ class MembershipChange(Scenario):
         self.assertEqual(writer.lost(primary), [])
 
 
+class SiteSetUp(Scenario):
+    """What `remove` has to leave alone."""
+
+    def make_cluster(self):
+        return LocalCluster().set_up()
+
+    def test_a_slot_without_our_prefix(self):
+        cluster, primary = self.cluster, self.cluster["p1"]
+        original = primary.toml.read_text()
+        self.addCleanup(primary.toml.write_text, original)
+        primary.toml.write_text(original.replace("[postgres]\n", '[postgres]\nslot = "{node}"\n'))
+        primary.sql("SELECT pg_create_physical_replication_slot('barman')")
+        output = cluster.pgcm(primary, "remove", "barman", "--yes")
+        self.assertEqual(primary.value("SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'barman'"), 1)
+        self.assertIn("not a node", output.expect(2).err)
+
+    def test_the_standby_that_commits_wait_for(self):
+        cluster, primary = self.cluster, self.cluster["p1"]
+        cluster.pgcm(primary, "config", "set", "sync.mode=off", "sync.strict=false").expect(0)
+        cluster.healthy()
+        primary.sql("ALTER SYSTEM SET synchronous_standby_names = 'p2'")
+        primary.sql("SELECT pg_reload_conf()")
+        with Writer(cluster) as writer:
+            output = cluster.pgcm(primary, "remove", "p2", "--yes")
+            writer.wait_rows(5)
+            self.assertIn("commits would wait for p2", output.expect(5).err)
+            cluster.pgcm(primary, "remove", "p3", "--yes").expect(0)
+            writer.wait_rows(5)
+
+
 if __name__ == "__main__":
     main()

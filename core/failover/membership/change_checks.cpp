@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/predicate.hpp>
 
 #include "failover/membership/members.hpp"
@@ -45,6 +46,39 @@ std::string against_ending_strict(const ChangeRequest& request, const View& view
     return "too few standbys stream to receive it; set sync.strict = false in each pgcm.toml instead";
 }
 
+// A standby that streams under a name of the site's choice may be any replica that is not named like a node.
+bool may_be_replica(const Observation& standby, const Replica& replica, const Observation& primary,
+                    const Policy& policy) {
+    if (is_named(standby, primary)) return replica.application_name == application_name(standby.node);
+    return streams(standby, primary, policy) && !is_of_a_node(replica, policy);
+}
+
+// With sync.mode = "off" no agent takes a removed node out of synchronous_standby_names.
+std::string against_own_sync_names(const ChangeRequest& request, const View& view) {
+    const auto& primary = *view.find(request.primary);
+    const auto text = primary.synchronous_standby_names.value_or("");
+    const auto set = read_sync_names(text);
+    if (request.target.sync_mode != SyncMode::off || !set) return {};
+
+    auto awaited = primary.replicas.value_or(std::vector<Replica>{});
+    std::erase_if(awaited, [&](const Replica& replica) {
+        const auto name = boost::to_lower_copy(replica.application_name, std::locale::classic());
+        return replica.state != "streaming" || (!set->all && std::ranges::count(set->names, name) == 0);
+    });
+    if (std::ssize(awaited) != set->count) return {};  // one is spare, or commits wait already
+
+    for (const auto* node : view.servers()) {
+        const auto is_it = [&](const Replica& replica) {
+            return may_be_replica(*node, replica, primary, request.current);
+        };
+        if (request.target.find(node->node) == nullptr && std::ranges::any_of(awaited, is_it))
+            return fmt::format(
+                "commits would wait for {} for ever; first change synchronous_standby_names, which is '{}'",
+                node->node.str(), text);
+    }
+    return {};
+}
+
 std::string against_adaptive(const ChangeRequest& request, const View& view) {
     const auto version = view.find(request.primary)->server_version.value_or(first_version_with_promises);
     if (request.target.sync_adaptive && version < first_version_with_promises)
@@ -66,7 +100,7 @@ std::string against_request(const ChangeRequest& request, const View& view) {
     const auto& target = request.target;
 
     std::vector<std::string> obstacles{too_few_voters(target, view), against_ending_strict(request, view),
-                                       against_adaptive(request, view)};
+                                       against_adaptive(request, view), against_own_sync_names(request, view)};
     if (tightens_commits(request)) {
         auto& why = obstacles.emplace_back(against_replication(primary, target, Lsn{}, view));
         if (!why.empty() && request.current.sync_mode == SyncMode::off)

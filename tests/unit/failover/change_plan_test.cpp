@@ -195,6 +195,35 @@ TEST(MembersChecks, refuse_to_end_strict_mode_if_no_majority_would_learn_of_it) 
     EXPECT_FALSE(refuses(cluster_of(0b11, 1, {called("w")}), cluster_of(0b11, 0, {called("w")}), 0));
 }
 
+TEST(MembersChecks, keep_the_standby_that_the_sites_own_setting_needs) {
+    auto request = change_of(cluster_of(0b111), cluster_of(0b11));
+    request.current.sync_mode = request.target.sync_mode = SyncMode::off;
+    auto view = healthy_view(request.current);
+    auto& primary = view.nodes[0];
+    const auto refuses = [&](const char* names) {
+        primary.synchronous_standby_names = names;
+        return against_request(request, view).starts_with("commits would wait for c");
+    };
+    for (const auto* names : {"c", "C, other", "ANY 2 (b, c)", "FIRST 2 (*)"}) EXPECT_TRUE(refuses(names)) << names;
+    for (const auto* names : {"", "b", "c, b", "*", "ANY 3 (b, c, other)"}) EXPECT_FALSE(refuses(names)) << names;
+
+    auto& replica = primary.replicas->back();
+    replica.state = "catchup";
+    EXPECT_FALSE(refuses("c"));
+
+    replica.state = "streaming";
+    replica.application_name = "Reports";
+    EXPECT_FALSE(refuses("reports")) << "it is some other server";
+    request.current.nodes[0].addresses = {{"a", 5432}};
+    view.nodes[2].upstream = Address{"a", 5432};
+    view.nodes[2].wal_receiver = WalReceiver{"streaming", "a", 5432, {}, Timeline{1}, 0ms};
+    EXPECT_TRUE(refuses("reports"));
+    EXPECT_FALSE(refuses("b"));
+
+    request.target.sync_mode = SyncMode::automatic;
+    EXPECT_FALSE(refuses("reports"));
+}
+
 TEST(MembersChecks, explain_how_unmanaged_standbys_get_their_names) {
     auto request = change_of(cluster_of(0b111), cluster_of(0b111, 1));
     request.current.sync_mode = SyncMode::off;
