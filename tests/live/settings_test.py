@@ -100,6 +100,16 @@ class Settings(DefaultCluster):
         self.assert_fails(["work_mem=9MB", "logging_collector=on", "--restart"], 1, "did not start")
         self.assertIs(self.cluster.healthy(), self.primary)
 
+    def test_slots_that_a_start_could_not_restore(self):
+        self.assert_fails(["max_replication_slots=1"], 1, "max_replication_slots is 1")
+
+        self.settings("wal_level=logical", "--restart").expect(0)
+        self.primary = self.cluster.healthy()
+        self.primary.sql("SELECT pg_create_logical_replication_slot('feed', 'pgoutput')", 30)
+        self.assert_fails(["--reset", "wal_level"], 1, "logical slot feed")
+        self.primary.sql("SELECT pg_drop_replication_slot('feed')")
+        self.settings("--reset", "wal_level", "--restart").expect(0)
+
     def test_interrupt_undoes_a_restart(self):
         before = self.snapshot()
         words = self.primary.pgcm(PGCM, "settings", "max_connections=120", "--restart", "--yes")

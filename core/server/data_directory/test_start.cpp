@@ -20,6 +20,7 @@ namespace {
 
 constexpr std::string_view test_directory_prefix = "test-start.";
 constexpr milliseconds test_start_timeout = 10s;
+constexpr int first_major_with_decoding_on_demand = 19;
 
 // All other entries may be named by the configuration, such as server.key or pg_hba.conf.
 bool belongs_to_running_server(const std::string& name) {
@@ -63,6 +64,30 @@ std::string ignored_change(const std::string& log, const SettingChanges& changes
     return {};
 }
 
+struct StoredSlots {
+    int count = 0;
+    std::string logical;  // the name of one
+};
+
+// Those that a start restores. A state file has 16 bytes of header and 64 for the name, then the database, which is 0
+// for a physical slot, and the persistency, which is 0 unless a start drops the slot.
+StoredSlots stored_slots(const std::string& data_dir) {
+    constexpr std::size_t database_at = 80, persistency_at = 84, field_size = 4;
+    const std::string zero(field_size, '\0');
+
+    StoredSlots slots;
+    const auto directory = data_dir + "/pg_replslot";
+    for (const auto& name : names_in(directory).value_or(std::vector<std::string>{})) {
+        const auto state = read_file(fmt::format("{}/{}/state", directory, name)).value_or(std::nullopt).value_or("");
+        if (name.ends_with(".tmp") || state.size() < persistency_at + field_size) continue;
+        if (state.substr(persistency_at, field_size) != zero) continue;
+
+        ++slots.count;
+        if (state.substr(database_at, field_size) != zero) slots.logical = name;
+    }
+    return slots;
+}
+
 class StartTest {
   public:
     StartTest(const ServerSettings& server, std::string directory)
@@ -73,6 +98,7 @@ class StartTest {
         auto error = start_postmaster(changes);
         if (error && error->empty()) error = check_memory();
         if (error && error->empty()) error = check_replication();
+        if (error && error->empty()) error = check_slots();
         if (error && error->empty()) error = check_log_directory();
         if (error) boost::replace_all(*error, directory_, server_.data_dir);
         return error;
@@ -159,6 +185,20 @@ class StartTest {
     std::string check_replication() const {
         if (setting("hot_standby") == "off") return "hot_standby is off, so as a standby it would refuse all sessions";
         if (setting("max_wal_senders") == "0") return "max_wal_senders is 0, so no standby could stream from it";
+        return {};
+    }
+
+    // The test server ends before it would read them.
+    std::string check_slots() const {
+        const auto slots = stored_slots(server_.data_dir);
+        if (slots.count == 0) return {};
+
+        int limit = 0;
+        if (std::istringstream{setting("max_replication_slots")} >> limit && limit < slots.count)
+            return fmt::format("max_replication_slots is {}, but the server has {} slots", limit, slots.count);
+        const bool needs_logical = !slots.logical.empty() && major_ < first_major_with_decoding_on_demand;
+        if (needs_logical && setting("wal_level") == "replica")
+            return fmt::format("wal_level is replica, but the server has the logical slot {}", slots.logical);
         return {};
     }
 
