@@ -1,8 +1,11 @@
 // hand-back: return this host's server to the system.
 #include "bootstrap/hand_back.hpp"
 
+#include <filesystem>
+
 #include "agent/data_directory_lock.hpp"
 #include "agent/slot_keeper.hpp"
+#include "config/load.hpp"
 #include "operation/blocking_cluster.hpp"
 #include "options.hpp"
 #include "os/files.hpp"
@@ -26,6 +29,16 @@ std::optional<HealthCheckers> local_checkers(const config::Config& config) {
     return health_checkers_of(*config.local, view);
 }
 
+// The state directory of an instance may have any name, and the default service may belong to another cluster.
+std::string instance_to_stop(const config::Config& config, const Options& options) {
+    if (options.instance) return *options.instance;
+    if (!config.policy.instance.empty()) return config.policy.instance;
+
+    const auto first = config::load(settings_folder() + "/pgcm.toml");
+    const bool is_another = first && real_place(first->server.data_dir) != real_place(config.server.data_dir);
+    return is_another ? std::filesystem::path{config.path}.stem().string() : "";
+}
+
 Result<int> hand_back(bool force, const ChangeOptions& flags, const Options& options) {
     const auto config = options.configuration(true);
     if (!config) return fail(config.error());
@@ -35,9 +48,10 @@ Result<int> hand_back(bool force, const ChangeOptions& flags, const Options& opt
 
     const auto agree = [&](const std::string& plan) { return flags.confirm(options, plan); };
     const auto slot_copies = [&] { return slot_copies_of(*config); };
-    const bootstrap::HandBackRequest request{
-        slot_copies, agent::agent_lock_file(config->server.data_dir), flags.dry_run, progress(options), agree, checkers,
-        force};
+    const bootstrap::HandBackRequest request{slot_copies,   agent::agent_lock_file(config->server.data_dir),
+                                             flags.dry_run, progress(options),
+                                             agree,         checkers,
+                                             force,         instance_to_stop(*config, options)};
     const auto report = bootstrap::hand_back(*config, request);
     if (!report) return fail(report.error());
     return tell_steps(*report, options);

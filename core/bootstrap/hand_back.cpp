@@ -7,12 +7,12 @@
 #include "bootstrap/host_server.hpp"
 #include "bootstrap/passfile.hpp"
 #include "bootstrap/patroni.hpp"
-#include "config/instance.hpp"
 #include "model/slot_names.hpp"
 #include "node/pooler/files.hpp"
 #include "node/rotation.hpp"
 #include "node/workers.hpp"
 #include "os/effective_user.hpp"
+#include "os/lock.hpp"
 #include "os/watch_unit.hpp"
 #include "output/units.hpp"
 #include "server/programs.hpp"
@@ -35,10 +35,7 @@ Result<void> edit_file(const std::string& path, const std::function<std::string(
 class HandBack {
   public:
     HandBack(const config::Config& config, const HandBackRequest& request)
-        : config_(config),
-          request_(request),
-          instance_(config::instance_of(config)),
-          report_{"hand-back", request.dry_run, {}} {}
+        : config_(config), request_(request), instance_(request.instance), report_{"hand-back", request.dry_run, {}} {}
 
     Result<OperationReport> run() {
         outcome_ = check().and_then([&] { return check_routes(); });
@@ -169,8 +166,12 @@ class HandBack {
     Result<void> stop_agent() const {
         return run_program(program({"systemctl", "disable", "--now", watch_unit(instance_)}))
             .and_then(sync_enabled_units)
-            .and_then([&] {
+            .and_then([&]() -> Result<void> {
                 const AsOwner owner{parent_of(request_.lock_file)};
+                const auto lock = FileLock::take(request_.lock_file, "hand-back");
+                if (!lock && lock.error().code == ErrorCode::busy)
+                    return fail("the agent still runs: " + lock.error().what,
+                                "stop and disable the service that runs it, then run this again");
                 return remove_file(request_.lock_file);
             });
     }

@@ -14,7 +14,8 @@ struct HandBackRequest {
     commands::Agree agree{};        // may be empty
     // Those of the local agent; empty if pgcm could not log in to ask.
     std::optional<HealthCheckers> checkers{};
-    bool force = false;  // although the clients' routes end
+    bool force = false;      // although the clients' routes end
+    std::string instance{};  // whose service runs the agent; empty: the default one
 };
 
 // Needs root and a local node. The first host also turns off the cluster's lease and failover. Can be repeated after an

@@ -172,7 +172,24 @@ class TwoClusters(Procedures):
         nodes = self.p2.shell("sudo pgcm status -I on-p1 --wait --timeout 1m", seconds=90).expect(0).json["nodes"]
         self.assertEqual([node["port"] for node in nodes], [5434, 5435])
 
-    def test_8_package_upgrade_and_purge(self):
+    def test_8_hand_back_stops_its_own_agent_and_no_other(self):
+        """Of the instance that the last test has left on p2."""
+        node, unit = self.p2, "pgcm-watch@on-p2"
+        node.shell(f"systemctl disable --now {unit} && cp -a /var/lib/pgcm@on-p2 /var/lib/site && "
+                   "sed -i 's|/var/lib/pgcm@on-p2|/var/lib/site|' /etc/pgcm/on-p2.toml").expect(0)
+        node.shell("systemd-run --unit site-agent --uid postgres -p Type=notify -p KillMode=process "
+                   "pgcm watch -I on-p2").expect(0)
+        node.shell("sudo pgcm status -I on-p2 --wait --timeout 1m", seconds=90).expect(0)
+        before = [run_of(node, other) for other in UNITS]
+        for option in ("-I on-p2", "-c /etc/pgcm/on-p2.toml"):
+            output = node.shell(f"sudo pgcm hand-back {option} --yes")
+            self.assertEqual([run_of(node, other) for other in UNITS], before)
+            self.assertIn("the agent still runs", output.expect(1).err)
+
+        node.shell("systemctl stop site-agent && sudo pgcm hand-back -I on-p2 --yes").expect(0)
+        self.assertEqual([run_of(node, other) for other in UNITS], before)
+
+    def test_9_package_upgrade_and_purge(self):
         node = self.p1
         servers = node.postmaster(), self.sales["p1"].postmaster()
         before = [run_of(node, unit) for unit in UNITS]
