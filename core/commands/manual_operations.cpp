@@ -47,10 +47,10 @@ class Command {
 
     asio::awaitable<Result<CommandResult>> run() {
         co_await look();
-        if (!request_.force && failover::has_lost_membership(*answer_.view.local_node(), config_.policy))
-            co_return fail(ErrorCode::refused,
-                           config_.state_dir + "/members.json is missing, so the other nodes are not known",
-                           "the agent restores it: sudo systemctl restart pgcm-watch");
+        // `join` has its server follow the primary before the agent has stored the membership.
+        if (request_.kind == ActionKind::promote || request_.kind == ActionKind::set_sync_names)
+            if (auto known = operation::check_members_are_known(answer_.view, config_.policy); !known)
+                co_return fail(known.error());
         if (request_.kind == ActionKind::set_sync_names) co_return co_await sync_standby();
         const auto to = request_.kind == ActionKind::promote ? config_.local : target();
         if (!to) co_return nobody_to_follow();

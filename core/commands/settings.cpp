@@ -90,6 +90,9 @@ class SettingsCommand {
         if (const auto error = operation::failed_login(view); error && result_.nodes.empty()) return fail(*error);
         if (changes.empty()) return {};
 
+        // The file of a node that has joined lists the others.
+        if (config_.nodes.size() == 1)
+            if (auto known = operation::check_members_are_known(view, config_.policy); !known) return known;
         if (serving.size() > 1) return operation::many_primaries();
         if (serving.empty()) return operation::no_primary(view);
         for (const auto* node : view.servers()) {

@@ -18,7 +18,7 @@ bool may_be_waited_for(const NodeName& standby, const NodeName& primary, const P
 // PostgreSQL takes no acknowledgement from such a standby.
 bool is_catching_up(const NodeName& standby, const Observation& primary);
 
-// A host that has lost its membership file may take itself for the only node, so it must not change the names.
+// A host that has lost its membership file may take itself for the only node.
 bool has_lost_membership(const Observation& local, const Policy& policy);
 
 // `primary` is the local node, accepting and out of recovery.

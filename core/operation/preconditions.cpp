@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "failover/alerts.hpp"
+#include "failover/sync_names.hpp"
 #include "model/login.hpp"
 #include "model/request_expiry.hpp"
 #include "model/unfinished_operation.hpp"
@@ -54,6 +55,13 @@ Result<const Observation*> require_primary(const View& view, std::string hint) {
     if (serving.size() > 1) return many_primaries();
     if (serving.empty()) return no_primary(view, std::move(hint));
     return serving.front();
+}
+
+Result<void> check_members_are_known(const View& view, const Policy& policy) {
+    const auto* local = view.local_node();
+    if (local == nullptr || !failover::has_lost_membership(*local, policy)) return {};
+    return fail(ErrorCode::refused, "this host's members.json is missing, so the other nodes are not known",
+                "the agent restores it: sudo systemctl restart pgcm-watch");
 }
 
 Result<void> check_agent_can_act(const View& view, const NodeName& node) {

@@ -20,6 +20,9 @@ std::optional<Error> failed_login(const View& view);
 // The only primary. Error: refused, with `hint` if there is none.
 Result<const Observation*> require_primary(const View& view, std::string hint = "pgcm status");
 
+// Error: refused, because this host has lost its membership file.
+Result<void> check_members_are_known(const View& view, const Policy& policy);
+
 // Error: refused, because the cluster is paused or the agent of that node does not run.
 Result<void> check_agent_can_act(const View& view, const NodeName& node);
 

@@ -191,6 +191,8 @@ class LostMembership(DefaultCluster):
         names = self.primary.value("SHOW synchronous_standby_names")
         self.cluster.pgcm(self.primary, "pause").expect(0)
         node = self.lose_membership()
+        changed = self.cluster.pgcm(node, "settings", "--yes", "max_connections=200")
+        self.assertIn("members.json is missing", changed.expect(5).err)
         output = self.cluster.pgcm(node, "sync-standby")
         self.assertEqual(node.value("SHOW synchronous_standby_names"), names)
         self.assert_refused_until_restored(node, output)
@@ -201,10 +203,27 @@ class LostMembership(DefaultCluster):
         self.cluster.pgcm(self.primary, "switchover", "--yes", "--to", "p2").expect(0)
         self.cluster.healthy()
         node = self.lose_membership()
-        output = self.cluster.pgcm(node, "promote", "--yes")
-        self.assertTrue(node.value("SELECT pg_is_in_recovery()"))
+        for words in (["--yes"], ["--yes", "--force"]):
+            output = self.cluster.pgcm(node, "promote", *words)
+            self.assertTrue(node.value("SELECT pg_is_in_recovery()"))
         self.assert_refused_until_restored(node, output)
         self.cluster.healthy()
+
+
+class RepeatedInit(WithApplication):
+    def test_it_does_not_start_a_former_primary(self):
+        def assert_refused():
+            output = self.cluster.pgcm(self.primary, "init", "--yes", *self.primary.options)
+            self.assertNotEqual(self.primary.role(), "primary")
+            self.assertIn("another node may be the primary", output.expect(5).err)
+
+        self.cluster.lose_host(self.primary)
+        self.assert_replaced()
+        assert_refused()
+        (self.primary.state / "members.json").unlink()
+        assert_refused()
+        self.cluster.start_agents(self.primary)
+        self.assert_heals()
 
 
 class FailedVolume(WithApplication):

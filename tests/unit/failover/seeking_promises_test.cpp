@@ -1,4 +1,8 @@
 // PROTOCOL.md, "Failover by promises": the term that a candidate asks for, and what it needs for its promotion.
+#include <fmt/format.h>
+
+#include <map>
+
 #include "strict_cluster.hpp"
 
 namespace pgcm::failover::seeking_promises_test {
