@@ -16,6 +16,7 @@
 #include "config/load.hpp"
 #include "config/upgraded_paths.hpp"
 #include "config/values.hpp"
+#include "model/slot_names.hpp"
 #include "node/admin/key.hpp"
 #include "node/admission.hpp"
 #include "os/host_shutdown.hpp"
@@ -243,7 +244,21 @@ class Init {
         if ((request_.adopt || request_.before_pause) && !server_.runs)
             return fail(ErrorCode::refused, "cannot adopt server " + server_.called() + ": it is not running",
                         "start it, or omit --adopt to create a new cluster");
-        return request_.source ? check_may_restore() : Result<void>{};
+        if (request_.source) return check_may_restore();
+        if (keeps_configuration_ && !server_.runs && has_other_members())
+            return fail(ErrorCode::refused,
+                        "server " + server_.called() + " is not running, and another node may be the primary",
+                        "let the agent start it: sudo systemctl restart pgcm-watch; for a new cluster, move " +
+                            request_.config_file + " away");
+        return {};
+    }
+
+    // The slots tell even if the membership file is lost.
+    bool has_other_members() const {
+        if (config_.policy.members != Edition{} && config_.nodes.size() > 1) return true;
+
+        const auto slots = names_in(server_.data_dir + "/pg_replslot").value_or(std::vector<std::string>{});
+        return std::ranges::any_of(slots, [&](const auto& slot) { return has_own_prefix(config_.server.slot, slot); });
     }
 
     Result<void> choose_address() {
