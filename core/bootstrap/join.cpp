@@ -66,6 +66,7 @@ class Join {
         if (ready) ready = check_name_and_address();
         if (ready) ready = check_site();
         if (ready) ready = locate_server();
+        if (ready) ready = check_present_node();
         if (ready) ready = server_.exists ? check_existing_server() : check_directory_is_unused();
         if (ready) ready = check_patroni();
         if (ready) ready = check_required_files();
@@ -244,12 +245,48 @@ class Join {
         return server_.runs ? find_superuser(server_, caller_login_) : Result<void>{};
     }
 
+    // The configuration file that this join would replace may be in use.
+    Result<void> check_present_node() const {
+        const auto present = config::load(request_.config_file);
+        if (!present || !present->local || present->server.data_dir.empty()) return {};
+
+        const auto& data_dir = present->server.data_dir;
+        if (real_place(data_dir) != real_place(server_.data_dir)) {
+            const auto other = find_server(data_dir, present->server.bin_dir);
+            if (!other || !other->runs) return {};
+            return fail(ErrorCode::refused, request_.config_file + " belongs to the running server in " + data_dir,
+                        "name it with --pgdata if it is to join; otherwise stop it and its agent first");
+        }
+
+        // One server under two names would raise the majority without adding a vote.
+        const auto* member = cluster_.config.find(*present->local);
+        if (member == nullptr || member == listed_node() || member->conninfo.get("host") != address_) return {};
+        return fail(ErrorCode::refused, "this host is already a member of the cluster, as " + member->name.str(),
+                    "use --name " + shell_quoted(member->name.str()) + ", or remove that node first");
+    }
+
+    // A standby of a site that was taken over may have the only copy of some commits, and then has no upstream.
+    Result<void> check_keeps_no_commits() const {
+        const auto* node = listed_node();
+        if (node == nullptr || !node->passive) return {};
+        if (server_.runs) {
+            const auto streams =
+                query_as_superuser(server_, "SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'");
+            if (!streams) return fail(streams.error());
+            if (!streams->rows.empty()) return {};
+        }
+        return fail(
+            ErrorCode::refused,
+            name_ + " is a passive member that does not stream, and may have commits that a takeover has left behind",
+            "start its agent; on the alert commits_kept, copy the rows that you need, then run `pgcm demote`");
+    }
+
     Result<void> check_existing_server() {
         const auto system = system_identifier_of(server_);
         if (!system) return fail(system.error());
         if (*system != cluster_.invitation.system) return check_server_is_empty();
         is_standby_ = exists(server_.data_dir + "/standby.signal").value_or(false);
-        if (is_standby_) return {};
+        if (is_standby_) return check_keeps_no_commits();
 
         // A former primary may have the newest data.
         if (listed_node() != nullptr || hosts_of(cluster_.config).contains(address_))

@@ -110,6 +110,22 @@ class Bootstrap(Scenario):
         self.addCleanup(promoter.join)
         self.pgcm(node, "init", "--yes", "--dry-run").expect(0)
 
+    def test_a_member_joins_neither_under_another_name_nor_with_another_directory(self):
+        line = self.cluster.init(self.first)
+        node = self.grow(line)
+        self.cluster.kill_agents(node)
+        options, before = node.options, node.toml.read_text()
+        for flag, value, message in (("--name", "other", "as " + node.name),
+                                     ("--pgdata", str(node.dir / "second"), "belongs to the running server")):
+            with self.subTest(flag):
+                node.options = options.copy()
+                node.options[options.index(flag) + 1] = value
+                output = self.cluster.join(node, line)
+                self.assertEqual(node.toml.read_text(), before)
+                self.assertIn(message, output.expect(5).err)
+        node.options = options
+        self.cluster.join(node, line).expect(0)
+
     def test_a_dry_run_of_init_finds_what_init_refuses(self):
         self.existing_server()
         node = self.first

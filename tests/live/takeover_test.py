@@ -71,7 +71,10 @@ class SiteWasDown(Takeover):
         self.cluster.power_off(kept)
         self.cluster.power_on(kept)
         self.assertIs(self.cluster.wait_for_kept_node(primary), kept)
+        line = self.cluster.pgcm(primary, "init", "--yes", "--pgdata", str(primary.data)).expect(0).out
+        joined = self.cluster.join(kept, line)
         self.assertLessEqual({row.number for row in of_a}, clients.kept(kept))
+        self.assertIn("commits_kept", joined.expect(5).err)
         for node in self.a:
             until(f"the health check of {node.name}", lambda: node.get("/replica")[0] == (503 if node is kept else 200))
         self.cluster.release(kept)
