@@ -245,9 +245,10 @@ Term term_asked_by(const NodeName& node, const Word& word) {
 // elected nobody.
 milliseconds backoff(const State& state, const Policy& policy, std::int64_t rank) {
     constexpr milliseconds longest = 8s;
-    auto time = rank * time_per_rank(policy);
-    for (auto failed = bound_by_wal(state) + 1; failed < state.asked && time < longest; ++failed) time *= 2;
-    return std::min(time, longest);
+    constexpr std::int64_t most_doublings = 6;
+    const auto failed_terms = std::int64_t{state.asked} - bound_by_wal(state) - 1;
+    const auto factor = std::int64_t{1} << std::clamp<std::int64_t>(failed_terms, 0, most_doublings);
+    return std::min(factor * rank * time_per_rank(policy), longest);
 }
 
 // Two that ask in turn would take the promises from each other for ever: who was outbid gives the other one time. Of
