@@ -267,8 +267,7 @@ class Commands(Scenario):
         self.assertEqual(self.cluster.end_agents(node), [0])
 
     def test_journal_is_decided_again(self):
-        self.cluster.start_agents()
-        self.cluster.healthy()  # an agent that has not seen a standby yet would restart its server
+        self.cluster.settle()  # an agent that has not seen a standby yet would restart its server
         self.primary.crash()
         self.cluster.wait_primary(self.primary)
         self.cluster.healthy()
