@@ -169,8 +169,8 @@ Done Rejoin::stop_if_in_the_way() {
     if (survey_.host.process != Process::running) co_return Result<void>{};
     if (survey_.host.directory_role == DataDirectoryRole::primary) co_return co_await stop_local();
     if (request_.slot.empty() || runner_.dry_run()) co_return Result<void>{};
-    if (co_await slot_is_free(0ms)) co_return Result<void>{};
 
+    // Even if its slot is free now, it may connect at any moment.
     const auto spare = co_await primary_.get("count the replication slots of",
                                              "SELECT pg_catalog.current_setting('max_replication_slots')::int"
                                              " - pg_catalog.count(*) >= 2 FROM pg_catalog.pg_replication_slots");
@@ -178,7 +178,10 @@ Done Rejoin::stop_if_in_the_way() {
     const bool from_archive = clones_by_ == RejoinMethod::pgbackrest;  // which also has the WAL
     const bool by_command = clones_by_ == RejoinMethod::basebackup && !settings().commands.basebackup.empty();
     streams_during_copy_ = from_archive || (!by_command && spare->single() == "t");
-    if (!streams_during_copy_) co_return co_await stop_local();
+    if (!streams_during_copy_) {
+        if (co_await slot_is_free(0ms)) co_return Result<void>{};
+        co_return co_await stop_local();
+    }
 
     // Only pg_basebackup from the primary is certain to bring the WAL that is written during the copy.
     const bool brings_wal = clones_by_ == RejoinMethod::basebackup && !request_.copied;
