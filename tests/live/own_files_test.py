@@ -89,6 +89,43 @@ class OwnFiles(WithLogs):
         self.cluster.pgcm(first, "demote", "--yes", "--method", "basebackup", seconds=180).expect(0)
         self.assert_own_files(first)
 
+    def add_included_files(self, node):
+        """Returns their texts by name. Those with the node's name in their own exist on no other node."""
+        files = {
+            "site.inc": f"site.included = '{node.name}'\nINCLUDE_DIR 'settings'  # not conf.d\n",
+            "settings/10-site.conf": f"site.listed = '{node.name}'\ninclude = 'more/nested'\n",
+            "settings/more/nested": f"site.nested = '{node.name}'\n",
+            f"conf.d/{node.name}.conf": f"site.sorted = '{node.name}'\n",
+            f"{node.name}.conf": f"site.optional = '{node.name}'\n",
+            "lists/admins": f"admin  # on {node.name}\n"}
+        for name, text in files.items():
+            self.cluster.file(node.data / name, text)
+        with open(node.data / "postgresql.conf", "a") as file:
+            file.write("include 'site.inc'\ninclude_dir = 'conf.d'\n")
+            file.writelines(f"include_if_exists '{other.name}.conf'\n" for other in self.cluster)
+        with open(node.data / "pg_hba.conf", "a") as file:
+            file.write("local all nobody,@lists/admins reject\n")
+        return files
+
+    def assert_included_files(self, node, files):
+        self.assertEqual({name: (node.data / name).read_text() for name in files}, files)
+        for setting in ("included", "listed", "nested", "sorted", "optional"):
+            self.assertEqual(node.value(f"SHOW site.{setting}"), node.name, setting)
+
+    def test_a_rewind_and_a_clone_keep_what_the_configuration_includes(self):
+        first = self.found()
+        self.complete()
+        files = {node: self.add_included_files(node) for node in self.cluster}
+        first.sql("ALTER SYSTEM SET restore_command = 'false'")  # pg_rewind then reads the configuration
+
+        self.diverge(first)
+        self.assert_rewound(self.fail_over(first))
+        self.assert_included_files(first, files[first])
+        os.chown(self.cluster.file(first.data / "conf.d/old.conf.bak", "", 0o600), 0, 0)
+        (self.cluster.primary().data / f"conf.d/{self.cluster.primary().name}.conf").unlink()
+        self.rebuild(first)
+        self.assert_included_files(first, files[first])
+
     def test_the_clone_after_a_failed_rewind_has_them(self):
         first = self.found()
         self.complete()

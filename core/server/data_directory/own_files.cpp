@@ -9,6 +9,7 @@
 #include "os/file_transfer.hpp"
 #include "os/files.hpp"
 #include "os/tree.hpp"
+#include "server/data_directory/included_files.hpp"
 #include "server/data_directory/used_places.hpp"
 
 namespace pgcm::server {
@@ -51,15 +52,47 @@ class OwnFileSearch {
             else if (!belongs_to_rejoin(name))
                 visit(data_dir_ + "/" + name);
         }
-        for (const auto& file : configured_files(place_)) {
-            const auto path = resolved_path(file);
-            const bool is_saved_anyway = parent_of(path) == data_dir_ && is_configuration(base_name(path));
-            if (!is_saved_anyway) add(path, OwnKind::other);
+        for (const auto& file : configured_files(place_))
+            if (const auto path = resolved_path(file); !is_saved_anyway(path)) add(path, OwnKind::other);
+
+        if (!has_whole_configuration()) return found_;
+        for (const auto& path : included_files(place_)) {
+            if (path == data_dir_ || !is_within(path, data_dir_) || !can_be_moved(path)) continue;
+            if (!exists(path).value_or(true))
+                add_place(path, OwnKind::other);
+            else if (!is_saved_anyway(path))
+                add(path, OwnKind::other);
         }
         return found_;
     }
 
   private:
+    bool is_saved_anyway(const std::string& path) const {
+        return parent_of(path) == data_dir_ && is_configuration(base_name(path));
+    }
+
+    // Before its first clone, and after an interrupted one, a node has only some of the primary's included files.
+    // pg_basebackup sends backup_label first, and pg_control last.
+    bool has_whole_configuration() const {
+        const auto has = [this](const char* name) { return exists(data_dir_ + "/" + name).value_or(false); };
+        return has("global/pg_control") || (has("PG_VERSION") && !has("backup_label"));
+    }
+
+    // Nothing in another user's directory can be moved.
+    bool is_foreign_directory(const std::string& path) const {
+        const auto facts = pgcm::facts_of(path, Links::themselves);
+        return facts && facts->kind == FileKind::directory && owner_name(path) != owner_name(data_dir_);
+    }
+
+    // With all below it.
+    bool can_be_moved(const std::string& path) const {
+        const auto check = [this](const TreeEntry& entry) -> Result<void> {
+            if (is_link(entry.path) || (!is_foreign_directory(entry.path) && !refusal(entry.path, to_read))) return {};
+            return fail("cannot move " + entry.path);
+        };
+        return !is_foreign_directory(parent_of(path)) && walk_tree(path, {.visit = check});
+    }
+
     void visit(const std::string& path) {
         const auto facts = pgcm::facts_of(path, Links::themselves);
         if (!facts) return;
@@ -69,15 +102,19 @@ class OwnFileSearch {
         }
 
         const bool is_directory = facts->kind == FileKind::directory;
-        // Nothing in another user's directory can be moved.
-        if (is_directory && owner_name(path) != owner_name(data_dir_)) return;
+        if (is_foreign_directory(path)) return;
         if (refusal(path, to_write)) return add(path, OwnKind::other);
         if (is_directory && !found_.contains(relative(path)))
             for (const auto& name : names_in(path).value_or(Paths{})) visit(fmt::format("{}/{}", path, name));
     }
 
     void add(const std::string& path, OwnKind kind) {
-        if (path == data_dir_ || !is_within(path, data_dir_) || (!is_link(path) && refusal(path, to_read))) return;
+        if (is_link(path) || !refusal(path, to_read)) add_place(path, kind);
+    }
+
+    // If nothing is there, the node will not have the source's file of that name either.
+    void add_place(const std::string& path, OwnKind kind) {
+        if (path == data_dir_ || !is_within(path, data_dir_)) return;
         const auto name = relative(path);
         if (belongs_to_rejoin(std::filesystem::path{name}.begin()->string())) return;
         if (std::ranges::any_of(found_, [&](const auto& own) { return is_within(name, own.first); })) return;
@@ -216,12 +253,23 @@ Result<void> set_own_files_aside(const ServerFiles& place) {
     }
 
     std::map<std::string, std::string> stand_ins;
-    for (const auto& [name, kind] : *files)
-        if (kind == OwnKind::other) read_configuration(place.data_dir + "/" + name, stand_ins);
+    const auto data_dir = resolved_path(place.data_dir);
+    const auto included = included_files(place);
+    for (const auto& [name, kind] : *files) {
+        if (kind != OwnKind::other) continue;
+        const auto own = fmt::format("{}/{}", data_dir, name);
+        read_configuration(own, stand_ins);
+        for (const auto& path : included)
+            if (is_within(path, own)) read_configuration(path, stand_ins);
+    }
     for (const auto& [name, kind] : *files)
         if (auto cleared = clear_place(place.data_dir + "/" + name); !cleared) return cleared;
-    for (const auto& [path, text] : stand_ins)
-        if (auto made = path.ends_with('/') ? make_directory(path) : write_file(path, text); !made) return made;
+    for (const auto& [path, text] : stand_ins) {
+        const bool is_directory = path.ends_with('/');
+        auto made = make_directories(is_directory ? without_trailing_slash(path) : parent_of(path));
+        if (made && !is_directory) made = write_file(path, text);
+        if (!made) return made;
+    }
 
     remove_empty_lost_and_found(place.data_dir);
     for (const auto& root : data_roots(place.data_dir)) (void)walk_tree(resolved_path(root), {.visit = make_writable});

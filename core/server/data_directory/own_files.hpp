@@ -1,7 +1,8 @@
 #pragma once
 // A node's own files in its data directory: the logs, symbolic links, whatever is read-only, and the configuration
-// files and certificates that the settings name. pg_rewind and a clone would remove them or bring the source's, and
-// pg_rewind fails at a link or a file that it cannot write (FACTS.md 16). Blocks, as data_directory.hpp does.
+// files and certificates that the settings name or include. pg_rewind and a clone would remove them or bring the
+// source's, and pg_rewind fails at a link or a file that it cannot write (FACTS.md 16). Blocks, as data_directory.hpp
+// does.
 #include "server/data_directory/data_directory.hpp"
 
 namespace pgcm::server {
