@@ -147,6 +147,8 @@ Detail Rejoin::recover_alone() {
     argv.insert(argv.end(), {"-c", survey_.major_version >= 13 ? "wal_keep_size=2000000" : "wal_keep_segments=125000"});
     argv.emplace_back("template1");
     const auto recovered = co_await run_to_end(std::move(invocation));
+    // A former primary's crash recovery can be repeated, for instance once its disk has space again.
+    untouched_ = !recovered && survey_.host.directory_role == DataDirectoryRole::primary;
     if (!recovered) co_return fail(recovered.error());
     co_return "crash recovery completed";
 }

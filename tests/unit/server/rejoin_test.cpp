@@ -153,6 +153,22 @@ TEST_F(RejoinTest, RewindsAfterACrash) {
     expect_follows(p1, p2);
 }
 
+TEST_F(RejoinTest, RewindsOnceAFailedCrashRecoveryWorks) {
+    diverge();
+    for (const int pid : server_processes(real_place(p1.data_dir))) ::kill(pid, SIGKILL);
+    const auto file = p1.data_dir + "/postgresql.conf";
+    const auto settings = test::get(file);
+    test::put(file, settings + "shared_preload_libraries = 'missing'\n");
+    const auto failed = run_rejoin(p1, to(p2, Method::rewind));
+    ASSERT_FALSE(failed);
+    EXPECT_NE(failed.error().what.find("missing"), std::string::npos) << failed.error().what;
+
+    test::put(file, settings);
+    const auto report = rejoined(p1, to(p2, Method::rewind));
+    EXPECT_EQ(find(report, "pg_rewind")->state, StepState::done) << told(report);
+    expect_follows(p1, p2);
+}
+
 TEST_F(RejoinTest, ADeadRewindIsNeverTrusted) {
     diverge();
     p1.stop();
