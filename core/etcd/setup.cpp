@@ -50,6 +50,12 @@ bool has_vote(const Snapshot& snapshot) {
     return snapshot.at(vote_key(NodeName::make(first_etcd_voter).value())).revision != 0;
 }
 
+// A physical copy of a cluster has the same system identifier, but nodes of its own.
+bool has_vote_of_stranger(const Snapshot& snapshot, const config::Config& config) {
+    const auto entry = snapshot.vote(NodeName::make(first_etcd_voter).value()).entry;
+    return entry && config.find(entry->node) == nullptr;
+}
+
 asio::awaitable<Result<Snapshot>> read_snapshot(const config::Config& config, Session& session) {
     auto snapshot = co_await session.store.read(session.deadline);
     if (!snapshot) co_return unusable(config, snapshot.error());
@@ -170,9 +176,11 @@ asio::awaitable<Result<void>> check_name(const config::Config& config, std::stri
         // If etcd has lost the claim with its data, only the vote shows the other cluster. Ours of a moment ago
         // expires.
         const auto owner = snapshot->at(owner_key);
-        const bool is_ours = !system.empty() && owner.text == system;
-        if (is_ours || (owner.revision == 0 && !has_vote(*snapshot))) co_return Result<void>{};
-        if (owner.revision != 0 || session.clock.now() >= expired_by) co_return name_is_taken(config);
+        const bool has_our_system = !system.empty() && owner.text == system;
+        if (owner.revision != 0 && !has_our_system) co_return name_is_taken(config);
+        const bool is_used = has_our_system ? has_vote_of_stranger(*snapshot, config) : has_vote(*snapshot);
+        if (!is_used) co_return Result<void>{};
+        if (session.clock.now() >= expired_by) co_return name_is_taken(config);
 
         pause.expires_after(200ms);
         co_await pause.async_wait(asio::use_awaitable);
@@ -181,6 +189,8 @@ asio::awaitable<Result<void>> check_name(const config::Config& config, std::stri
 }
 
 asio::awaitable<Result<void>> claim_name(const config::Config& config, std::string system) {
+    if (auto is_free = co_await check_name(config, system); !is_free) co_return is_free;
+
     Session session(config);
     const auto before = co_await read_snapshot(config, session);
     if (!before) co_return fail(before.error());

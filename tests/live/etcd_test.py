@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """`pgcm init --etcd` on loopback, with a real etcd that has TLS, client certificates and users."""
+import shutil
 import signal
 import time
 
 from etcd import Certificates, Etcd
 from etcd_cluster import LocalEtcdCluster
+from processes import run
 from scenario import Scenario, main
 from waiting import until
 from writer import Writer
@@ -111,6 +113,28 @@ class BadInput(Scenario):
         self.cluster.etcd.ctl("put", "/pgcm/main/vote/etcd", vote).expect(0)
         self.addCleanup(self.cluster.etcd.ctl, "del", "/pgcm/main/vote/etcd")
         self.refuse({}, 5, "another cluster with the name")
+
+
+class PhysicalCopy(Scenario):
+    def make_cluster(self):
+        return LocalEtcdCluster(secure=True).set_up()
+
+    def test_init_of_a_copy_leaves_the_name_to_the_original(self):
+        cluster, primary = self.cluster, self.cluster.healthy()
+        cluster.wait_votes(primary, *cluster.nodes, "etcd")
+        members = cluster.etcd.ctl("get", "/pgcm/main/members").expect(0).out
+        copy = cluster.add_node()
+        copy.dir.mkdir()
+        shutil.chown(copy.dir, cluster.owner)
+        programs = primary.value("SELECT setting FROM pg_config WHERE name = 'BINDIR'")
+        run(*copy.in_network(f"{programs}/pg_basebackup", "-h", primary.host, "-p", primary.port, "-U", "replicator",
+                             "-c", "fast", "-D", copy.data)).expect(0)
+        (copy.data / "postgresql.auto.conf").write_text(f"listen_addresses = '{copy.host}'\nport = 5499\n")
+
+        options = [f"{flag}={value}" for flag, value in cluster.init_options.items()]
+        refused = cluster.pgcm(copy, "init", "--yes", *copy.options, *options)
+        self.assertIn("another cluster with the name", refused.expect(5).err)
+        self.assertEqual(cluster.etcd.ctl("get", "/pgcm/main/members").expect(0).out, members)
 
 
 class OneEndpoint(Scenario):
