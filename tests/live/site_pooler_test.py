@@ -156,6 +156,23 @@ class SitePooler(PooledCluster):
         self.pgcm("switchover", "--yes")
         self.assertEqual(self.ask(pooler, "later"), self.cluster.primary().host)
 
+    def test_3_failed_reload_is_reported(self):
+        pooler = self.start_site_pooler(11)
+        pooler.write_files("--keep", "reports")
+        self.add(pooler)
+        self.pgcm("switchover", "--yes")
+        text = pooler.main_file.read_text()
+        pooler.main_file.write_text(text + "[databases]\n%include /nonexistent.ini\n")
+        pooler.console("RELOAD")
+        self.assertEqual(self.entry(pooler, "shop")["host"], self.primary.host)
+        self.wait_pooler_alert("the entry shop of pooler b11 has left the primary")
+        self.assertIn("a reload has failed", self.pgcm("switchover", "--yes", code=5).err)
+
+        pooler.main_file.write_text(text)
+        pooler.console("RELOAD")
+        self.pgcm("status", "--wait", "--timeout", "60s")
+        self.assertEqual(self.ask(pooler, "shop"), self.cluster.primary().host)
+
     def test_4_later_entry_beside_the_fallback_is_reported_when_it_stays_behind(self):
         pooler = self.start_pooler(4)
         pooler.write_files()

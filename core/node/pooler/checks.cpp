@@ -33,6 +33,18 @@ bool may_stay_behind(const PoolerDatabase& database, const PoolerState& state, S
     return !state.following.empty() && !lists_entry(state.following, "*") && !lists_entry(state.staying, "*");
 }
 
+// PgBouncer applies each entry as it reads it. After an error in pgbouncer.ini, the site's entries have the hosts of
+// that file, because the node's file includes it before it overrides them.
+Result<void> check_last_reload(const PoolerState& state, const config::Pooler& pooler) {
+    for (const auto& database : state.databases)
+        if (lists_entry(state.following, database.name) && database.address != state.route)
+            return fail(ErrorCode::refused,
+                        fmt::format("the entry {} of pooler {} has left the primary, because a reload has failed",
+                                    database.name, pooler.name.str()),
+                        "correct the error that PgBouncer's log names, and reload it");
+    return {};
+}
+
 }  // namespace
 
 boost::asio::awaitable<std::vector<NodeName>> nodes_at(Address address, const config::Config& config,
@@ -97,6 +109,7 @@ boost::asio::awaitable<Result<void>> check_pooler(PoolerConsole& console, Pooler
                                                   const config::Config& config, StrayEntries stray) {
     auto done = co_await check_single_process(console, config);
     if (done) done = check_pooler_files(state, console.pooler(), config);
+    if (done) done = check_last_reload(state, console.pooler());
     if (!done) co_return done;
 
     for (const auto& database : state.databases) {
