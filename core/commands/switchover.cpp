@@ -32,6 +32,8 @@ constexpr auto look_interval = 5ms;
 constexpr auto outage_interval = 20ms;
 // A server that hangs is not waited for while the other one may answer. Round trips are added to this.
 constexpr milliseconds shortest_patience = 500ms;
+// The agent of a standby repoints a pooler within 3 s if that of the primary does not.
+constexpr milliseconds pooler_timeout = 10s;
 
 class SwitchoverCommand {
   public:
@@ -248,6 +250,8 @@ class SwitchoverCommand {
         answer_.report.outage = to_ms(clock_.now() - last_write_);
         next(fmt::format("writes were unavailable for {}{}", output::duration(*answer_.report.outage),
                          commits ? "" : " so far: commits still wait for a synchronous standby"));
+        if (auto routed = co_await node::wait_for_poolers(config_, to_, pooler_timeout); !routed)
+            co_return fail(ended(routed.error()));
         if (auto follows = co_await wait_for_follower(fresh); !follows) co_return fail(ended(follows.error()));
         co_await wait_for_alerts_to_clear(config_, answer_.view);
         next("");

@@ -83,6 +83,15 @@ class Planned(PooledCluster):
         self.assertEqual({row["route"] for row in self.pgcm("pooler", "list").json["poolers"]},
                          {self.cluster.primary().name})
 
+    def test_switchover_fails_if_a_pooler_stays_behind(self):
+        target = self.standbys[0]
+        (self.pooler.dir / f"pgcm-{target.host}-{target.port}.ini").unlink()
+        self.addCleanup(self.pooler.write_files)
+        error = self.pgcm("switchover", "--yes", "--to", target.name, code=1).err
+        self.assertIn(f"{target.name} is primary, but pooler b1 does not point at it", error)
+        self.pooler.write_files()
+        self.assert_poolers_follow(target)
+
     def test_failover_repoints_and_ends_hung_transactions(self):
         session, _ = self.open_transaction(self.pooler)
         self.primary.freeze_host()  # its connections stay open, as after a loss of power
@@ -144,6 +153,44 @@ class Planned(PooledCluster):
         self.assertIn(third.host, self.pgcm("dsn", "--pooler", node=self.cluster["p3"]).out)
         self.pgcm("pooler", "remove", "b3")
         self.assertEqual([row["name"] for row in self.pgcm("pooler", "list").json["poolers"]], ["b1", "b2"])
+
+
+class TwoNodes(PooledCluster):
+    """Without a third vote, a primary that is cut off keeps running."""
+    size = 2
+
+    def points_at(self, node):
+        return self.pooler.route()["host"] == node.host
+
+    def test_former_primary_does_not_take_the_pooler_back(self):
+        (successor,) = self.standbys
+        self.cluster.expects_conflicts = True
+        self.pooler.freeze()
+        until("the primary misses the pooler", lambda: "pooler b1" in self.primary.log().rpartition("pointed")[2])
+        self.primary.freeze_host()
+        self.pooler.thaw()
+        until("the pooler follows", lambda: self.pooler.writes_to() == successor.host, 90)
+
+        successor.freeze_host()
+        self.primary.thaw_host()
+        until("it sees the pooler", lambda: "points at another" in self.primary.log() or self.points_at(self.primary))
+        self.assertTrue(self.points_at(successor))
+        successor.thaw_host()
+        self.assertIs(self.cluster.healthy(180), successor)
+        self.assert_poolers_follow(successor)
+
+    def test_hung_transactions_end_after_a_reload_without_the_kill(self):
+        (successor,) = self.standbys
+        with Session(self.pooler.client) as hanging:
+            hanging.run("BEGIN")
+            self.primary.freeze_host()
+            self.pooler.console(f"SET conffile = '{self.pooler.dir}/pgcm-{successor.host}-{successor.port}.ini'")
+            self.pooler.console("RELOAD")
+            self.assertIs(self.cluster.wait_primary(self.primary), successor)
+            until("the transaction ends", hanging.is_over, 20)
+        self.primary.thaw_host()
+        self.assertIs(self.cluster.healthy(180), successor)
+        self.assert_poolers_follow(successor)
 
 
 class KilledAgent(PooledCluster):

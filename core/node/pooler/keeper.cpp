@@ -81,13 +81,22 @@ void PoolerKeeper::observe(const View& view) {
         resume_after_.reset();
     }
 
+    if (route_) track_primary(*view.find(route_->primary));
     const bool is_same = before && route_ && before->primary == route_->primary;
     if (is_same || (!before && !route_)) return;
+    for (auto& pooler : poolers_) pooler.wrong_since.reset();
+    wake();
+}
+
+// A former primary that has lost sight of its successor is no new primary, and may not take the poolers as one.
+void PoolerKeeper::track_primary(const Observation& primary) {
+    const std::pair present{primary.node, primary.timeline};
+    const auto previous = std::exchange(last_primary_, present);
+    if (previous == present) return;
     for (auto& pooler : poolers_) {
         pooler.agreed = false;
-        pooler.wrong_since.reset();
+        if (previous.first != NodeName{} && previous.first != present.first) pooler.may_have_stale_connections = true;
     }
-    wake();
 }
 
 void PoolerKeeper::track_passive_nodes(const View& view) {
@@ -168,9 +177,9 @@ void PoolerKeeper::record(Tended& pooler, const Result<void>& outcome) {
 
 PoolerKeeper::Task PoolerKeeper::tend(Tended& pooler) {
     const auto state = co_await pooler.console.state();
-    // A pooler without node entries was restarted, and has not been taken over by another primary.
-    if (!state || state->nodes.empty()) pooler.agreed = false;
     if (!state) co_return fail(state.error());
+    // A pooler without node entries was restarted, and has not been taken over by another primary.
+    if (state->nodes.empty()) pooler.agreed = false;
     if (!state->nodes.empty() && config_.local)
         pooler.lacks_local_file = std::ranges::count(state->nodes, client_address(*config_.find(*config_.local))) == 0;
 
@@ -194,7 +203,11 @@ PoolerKeeper::Task PoolerKeeper::tend(Tended& pooler) {
         if (done) done = std::move(ended);
     } else {
         pooler.holder_seen_at.reset();
+        // Whoever repointed it may have died or failed before the KILL.
+        if (is_right && is_primary() && pooler.may_have_stale_connections)
+            done = co_await kill_stale_connections(pooler);
     }
+    if (done) done = check_not_left(pooler);
     if (!done || state->nodes.empty()) co_return done;
     if (!is_primary() || state->paused_by_pgcm) co_return check_pooler_files(*state, pooler.console.pooler(), config_);
     co_return co_await check(pooler, *state);
@@ -219,6 +232,20 @@ bool PoolerKeeper::may_repoint(const Tended& pooler) const {
     return route_->confirmed_at > *pooler.wrong_since + standby_repoint_delay;
 }
 
+// Error: the pooler has left this primary, which nobody confirms.
+Result<void> PoolerKeeper::check_not_left(const Tended& pooler) const {
+    if (!is_primary() || !pooler.wrong_since || clock_.now() < *pooler.wrong_since + alert_delay) return {};
+    return fail(fmt::format("pooler {} points at another node, which may have been promoted",
+                            pooler.console.pooler().name.str()),
+                "if that node is no primary, restart the pooler");
+}
+
+PoolerKeeper::Task PoolerKeeper::kill_stale_connections(Tended& pooler) {
+    const auto done = co_await pooler.console.kill_stale_connections();
+    pooler.may_have_stale_connections = !done;
+    co_return done;
+}
+
 PoolerKeeper::Task PoolerKeeper::repoint(Tended& pooler, PoolerState state, NodeName primary) {
     auto& console = pooler.console;
     const auto address = client_address(*config_.find(primary));
@@ -230,7 +257,7 @@ PoolerKeeper::Task PoolerKeeper::repoint(Tended& pooler, PoolerState state, Node
     // KILL is refused during a pause. After a pause that completed, there is no connection to kill.
     if (state.paused_by_pgcm) done = co_await console.resume();
     if (done && state.is_killing) done = co_await console.finish_killing();
-    if (done) done = co_await console.kill_stale_connections();
+    if (done) done = co_await kill_stale_connections(pooler);
     if (!done) co_return done;
 
     pooler.holder_seen_at.reset();

@@ -45,7 +45,8 @@ class PoolerKeeper {
         boost::asio::cancellation_signal cancel;
         bool is_due = false;
         bool lacks_local_file = false;
-        bool agreed = false;  // it has pointed at the present primary
+        bool agreed = false;                      // it has pointed at the present primary
+        bool may_have_stale_connections = false;  // to the previous primary
         std::optional<BootTime> wrong_since, holder_seen_at, failing_since;
         std::string holder_activity, failure;
         PoolerState checked_state;
@@ -57,9 +58,12 @@ class PoolerKeeper {
     boost::asio::awaitable<void> poll(Tended& pooler);
     Task tend(Tended& pooler);
     bool may_repoint(const Tended& pooler) const;
+    void track_primary(const Observation& primary);
     void track_passive_nodes(const View& view);
     Result<void> check_no_takeover(const Tended& pooler, const PoolerState& state) const;
+    Result<void> check_not_left(const Tended& pooler) const;
     Task repoint(Tended& pooler, PoolerState state, NodeName primary);
+    Task kill_stale_connections(Tended& pooler);
     Task end_abandoned_pause(Tended& pooler, PoolerState state);
     Task check(Tended& pooler, PoolerState state);
     void record(Tended& pooler, const Result<void>& outcome);
@@ -72,6 +76,8 @@ class PoolerKeeper {
     Log& log_;
     std::list<Tended> poolers_;
     std::optional<failover::ClientRoute> route_;
+    // The last primary with its timeline, also while there is no route.
+    std::pair<NodeName, std::optional<Timeline>> last_primary_;
     std::map<NodeName, bool> may_have_taken_over_;  // of each passive node that was seen as a standby
     std::shared_ptr<PoolerPause> pause_;
     std::optional<BootTime> resume_after_;

@@ -16,6 +16,7 @@ namespace pgcm::node {
 namespace {
 
 constexpr milliseconds pause_heartbeat_interval = 200ms;
+constexpr milliseconds route_poll_interval = 50ms;
 
 // The loss of a passive site must not block the planned work of the active one.
 asio::awaitable<bool> can_do_without(PoolerConsole& console, const config::Config& config) {
@@ -57,6 +58,27 @@ asio::awaitable<Result<void>> check_poolers(const config::Config& config) {
         if (!state) co_return fail(state.error());
         auto follows = co_await check_pooler(console, *state, config, StrayEntries::on_primary);
         if (!follows) co_return follows;
+    }
+    co_return Result<void>{};
+}
+
+asio::awaitable<Result<void>> wait_for_poolers(const config::Config& config, NodeName primary, milliseconds timeout) {
+    const auto executor = co_await asio::this_coro::executor;
+    const SystemClock clock;
+    const auto deadline = clock.now() + timeout;
+    for (const auto& pooler : config.poolers) {
+        PoolerConsole console{executor, config, pooler};
+        if (co_await can_do_without(console, config)) continue;
+        for (;;) {
+            const auto state = co_await console.state();
+            if (state && state->route == client_address(*config.find(primary))) break;
+            if (clock.now() >= deadline)
+                co_return fail(ErrorCode::timeout,
+                               fmt::format("{} is primary, but pooler {} {}", primary.str(), pooler.name.str(),
+                                           state ? "does not point at it" : "does not answer"),
+                               "`pgcm status` has the cause; the agents keep trying");
+            co_await server::pause_for(route_poll_interval);
+        }
     }
     co_return Result<void>{};
 }

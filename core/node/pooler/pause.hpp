@@ -10,6 +10,10 @@ namespace pgcm::node {
 // Connects to each pooler and changes nothing. Error: refused, if one could not follow a change of primary.
 boost::asio::awaitable<Result<void>> check_poolers(const config::Config& config);
 
+// Until the agents have pointed each pooler at this node. Error: timeout, and it names the pooler.
+boost::asio::awaitable<Result<void>> wait_for_poolers(const config::Config& config, NodeName primary,
+                                                      milliseconds timeout);
+
 class PoolerPause {
   public:
     PoolerPause(boost::asio::any_io_executor executor, const config::Config& config);
