@@ -39,6 +39,7 @@ class RotateCommand {
         auto done = find_nodes(observer_.view());
         if (done) done = co_await connect();
         if (done) done = co_await order_all(postgres::AdminRequest::rotation_check);
+        if (done) done = co_await check_no_lost_hosts();
         if (done) done = co_await choose_secrets();
         if (done && request_.agree && !request_.dry_run) done = request_.agree(plan_text());
         if (done) done = co_await connect();  // the agents do not wait long for the operator's answer
@@ -82,6 +83,25 @@ class RotateCommand {
         for (auto& client : agents_)
             if (auto done = co_await client.order(request); !done) co_return failed_on(client, done.error());
         co_return Result<void>{};
+    }
+
+    // The hosts that `pgcm recover` has dropped learn of that by a login. Without it, they may elect a second primary.
+    asio::awaitable<Result<void>> check_no_lost_hosts() {
+        std::string sql = "SELECT to_regclass('pgcm.client_addresses')";
+        auto found = co_await primary().query(std::move(sql));
+        sql =
+            "SELECT string_agg(DISTINCT substring(node FROM '^lost-host[.](.*)'), ', ') FROM pgcm.client_addresses"
+            " WHERE expires_at = 'infinity'";
+        if (found && found->single()) found = co_await primary().query(std::move(sql));
+        if (!found) co_return failed_on(primary(), found.error());
+        const auto lost = found->single();
+        if (!lost) co_return Result<void>{};
+        co_return fail(ErrorCode::refused,
+                       fmt::format("if the hosts that `pgcm recover` has dropped ({}) returned after a rotation, they "
+                                   "could start a second primary",
+                                   *lost),
+                       "once they cannot start again, run in the primary's database pgcm: DELETE FROM "
+                       "pgcm.client_addresses WHERE expires_at = 'infinity';");
     }
 
     // Empty: there is no such table, or it has no row.

@@ -124,7 +124,10 @@ Result<std::optional<Rotation>> read_rotation(const std::string& state_dir) try 
 
 SecretFiles::SecretFiles(const config::Config& config)
     : passfile_(postgres::passfile_for(config.reach(*config.find(*config.local)))), state_dir_(config.state_dir) {
-    for (const auto& node : config.nodes) hosts_.insert(configured_host(node));
+    for (const auto& node : config.nodes) {
+        hosts_.insert(configured_host(node));
+        for (const auto& address : node.conninfo.addresses()) ports_.insert(std::to_string(address.port));
+    }
 }
 
 Result<LocalSecrets> SecretFiles::read() const {
@@ -139,7 +142,8 @@ Result<LocalSecrets> SecretFiles::read() const {
     const auto entries = parse_passfile(text->value_or(""));
     for (const std::string role : {"pgcm", "replicator"}) {
         const auto entry = std::ranges::find_if(entries, [&](const PassfileEntry& one) {
-            return one.applies_to(role, hosts_) && (one.role == role || one.is_for_all_servers());
+            const bool is_for_a_node = one.applies_to(role, hosts_) && ports_.contains(one.port);
+            return is_for_a_node && (one.role == role || one.is_for_all_servers());
         });
         if (entry == entries.end() || entry->role != role || entry->password.empty())
             return fail(ErrorCode::refused, fmt::format("the password of role {} is not in {}", role, passfile_),

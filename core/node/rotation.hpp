@@ -67,7 +67,7 @@ class SecretFiles {
 
   private:
     std::string passfile_, state_dir_;
-    std::set<std::string> hosts_;
+    std::set<std::string> hosts_, ports_{"*"};  // of the entries for the nodes
 };
 
 }  // namespace pgcm::node

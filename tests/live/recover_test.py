@@ -8,7 +8,7 @@ from cluster import CALM_LEASE, PGCM, Cluster
 from local_cluster import LocalCluster, LocalNode
 from processes import signal_all
 from scenario import Scenario, main
-from waiting import until
+from waiting import ask, until
 
 STRICT = {**CALM_LEASE, "sync.mode": '"quorum"', "sync.strict": "true"}
 
@@ -98,8 +98,12 @@ class StandbySurvives(LostMajority):
         line = self.cluster.init(survivor)
         self.cluster.join(namesake, line).expect(0)
         self.cluster.start_agents(namesake)
+        self.assertIn("could start a second primary", self.cluster.pgcm(survivor, "rotate", "--yes").expect(5).err)
         self.bring_back(old, lost)
         self.assert_stands_down(old, lost)
+        ask({**survivor.superuser, "dbname": "pgcm"},
+            "DELETE FROM pgcm.client_addresses WHERE expires_at = 'infinity'", 20)
+        self.cluster.pgcm(survivor, "rotate", "--dry-run").expect(0)
         self.cluster.join(lost, line).expect(0)
         self.cluster.start_agents(lost)
         self.assertIs(self.cluster.healthy(), survivor)

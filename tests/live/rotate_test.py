@@ -111,6 +111,17 @@ class ThreeNodes(Rotation):
         self.assertIn(":replication:replicator:", passfile.read_text())
         self.assertNotIn("replication_refused", self.cluster.pgcm(standby, "config", "check").out)
 
+    def test_1_entries_for_another_server_on_these_hosts_stay(self):
+        others = f"{self.standbys[0].host}:1:pgcm:pgcm:other\nlocalhost:1:*:replicator:other\n"
+        passfiles = [node.home / ".pgpass" for node in self.cluster]
+        for passfile in passfiles:
+            passfile.write_text(others + passfile.read_text())
+        self.rotate()
+        self.assert_complete()
+        for passfile in passfiles:
+            self.assertTrue(passfile.read_text().startswith(others))
+            passfile.write_text(passfile.read_text().removeprefix(others))
+
     def test_2_former_primary_is_down_and_must_be_rewound(self):
         with self.application() as clients:
             self.cluster.lose_host(self.primary)
@@ -177,6 +188,27 @@ class ThreeNodes(Rotation):
         self.cluster.healthy(120)
         until("all have the previous secrets, and no others",
               lambda: all((node.secrets(), node.leftovers()) == (self.before, []) for node in self.cluster), 120)
+
+
+class StoppedAgent(Rotation):
+    size = 2
+
+    def test_its_own_server_has_the_secrets_after_the_primary_is_lost(self):
+        witness = WitnessServer(self.primary, f"{self.cluster.subnet}.200")
+        self.addCleanup(witness.remove)
+        self.cluster.pgcm(self.primary, "witness", "add", "w", witness.conninfo, seconds=120).expect(0)
+        until("the witness has the sync record", witness.sync_record)
+        (standby,) = self.standbys
+        with self.application() as clients:
+            self.cluster.kill_agents(standby)
+            until("its agent counts as absent", lambda: not self.cluster.pgcm(self.primary, "rotate", "--dry-run").code)
+            self.rotate()
+            until("the witness changes", lambda: "changed the password on the witness" in self.primary.log())
+            self.cluster.lose_host(self.primary)
+            self.cluster.start_agents(standby)
+            clients.wait_rows(20, self.cluster.wait_primary(self.primary, seconds=90))
+            self.cluster.start_agents(self.primary)
+        self.assert_complete()
 
 
 class WitnessAndPooler(Rotation):

@@ -147,6 +147,7 @@ asio::awaitable<std::optional<SecretKeeper::Visit>> SecretKeeper::visit(NodeName
     if (!opened && opened.error().sqlstate == password_rejected) {
         conninfo.set("user", node::rotation_role).set("password", node::rotation_password(admin_key));
         opened = co_await session.connect(conninfo, rotation_login_timeout);
+        if (!opened && name == config_.local) co_return co_await visit_as_superuser();
     }
     if (!opened) co_return std::nullopt;
 
@@ -160,6 +161,19 @@ asio::awaitable<std::optional<SecretKeeper::Visit>> SecretKeeper::visit(NodeName
     const auto sealed = co_await session.query(sql, rotation_login_timeout);
     if (!sealed) co_return std::nullopt;
     seen.sealed = sealed->back().single();
+    co_return seen;
+}
+
+// A server that has replayed a rotation while its agent was stopped may be the only one left that has it.
+asio::awaitable<std::optional<SecretKeeper::Visit>> SecretKeeper::visit_as_superuser() {
+    node::LocalSuperuser superuser(co_await asio::this_coro::executor, config_, observer_.resolver());
+    std::string sql = "SELECT pg_is_in_recovery(), sealed FROM pgcm.rotation";
+    const auto rotation = co_await superuser.query(std::move(sql));
+    if (!rotation || rotation->rows.empty()) co_return std::nullopt;
+
+    Visit seen{*config_.local, ""};
+    seen.is_primary = rotation->rows.front().at(0) == "f";
+    seen.sealed = rotation->rows.front().at(1);
     co_return seen;
 }
 
@@ -363,6 +377,10 @@ asio::awaitable<Result<void>> SecretKeeper::check_may_rotate() {
     if (!session.was_asked_for_password())
         co_return fail(ErrorCode::refused, "its server admits pgcm without a password",
                        "move pgcm's block to the top of pg_hba.conf");
+    if (!local->rotation && session.password() != local->present.own_password())
+        co_return fail(ErrorCode::refused,
+                       node::SecretFiles{config_}.passfile() + " has two passwords of pgcm for the nodes",
+                       "delete the entry that no server uses");
 
     for (const auto& witness : config_.witnesses) {
         conninfo = config_.reach(witness);

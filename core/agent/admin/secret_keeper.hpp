@@ -51,6 +51,7 @@ class SecretKeeper {
     Task<Result<node::LocalSecrets>> read_files();
     Task<Result<void>> change_files(std::function<Result<void>(const node::SecretFiles&)> change);
     Task<std::optional<Visit>> visit(NodeName name, std::string admin_key);
+    Task<std::optional<Visit>> visit_as_superuser();
     Task<std::vector<Visit>> visit_nodes(std::string admin_key);
     static const Visit* only_primary(const std::vector<Visit>& visits);
     static std::optional<node::Rotation> current_rotation(const node::LocalSecrets& local,
