@@ -22,8 +22,10 @@ using node::HostServer;
 using ValuesByName = std::map<std::string, std::string>;
 
 // What the next start would read. Unlike pg_settings, this shows neither the options nor the session of the trial.
-constexpr std::string_view file_settings_sql =
-    "SELECT lower(name), setting FROM pg_file_settings WHERE name IS NOT NULL ORDER BY seqno";
+// The values of ALTER SYSTEM are left empty: the agent may change them after the trial's copy was made.
+constexpr std::string_view file_settings_sql = R"(
+SELECT lower(name), CASE WHEN sourcefile NOT LIKE '%postgresql.auto.conf' THEN setting END
+  FROM pg_file_settings WHERE name IS NOT NULL ORDER BY seqno)";
 constexpr std::string_view defaults_sql = R"(
 SELECT lower(name), concat(boot_val, ' ' || unit) FROM pg_settings
  WHERE context <> 'internal' AND category <> 'Developer Options' AND name <> 'krb_server_keyfile')";

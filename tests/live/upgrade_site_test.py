@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """`pgcm upgrade` with a site's own schema, files and disks: the check foresees a failure; nothing else changes."""
+import itertools
 import os
 import re
 import shutil
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from newer_servers import bin_dir
 from processes import run
@@ -96,6 +98,16 @@ class Check(Site):
         self.cluster.pgcm(node, "settings", "archive_mode=on", "archive_command=true /archive/15/%f", restore,
                           "--restart", "--yes", seconds=120).expect(0)
         self.to_17("--check", "--set", restore, "--set", "archive_command=true /archive/17/%f").expect(0)
+
+    def test_a_setting_that_changes_meanwhile(self):
+        node = self.alone()
+        node.sql("ALTER SYSTEM SET primary_conninfo = 'port=1'")
+        with ThreadPoolExecutor() as pool:
+            check = pool.submit(self.to_17, "--check")
+            ports = itertools.count(2)
+            while not wait([check], 0.2).done:
+                node.sql(f"ALTER SYSTEM SET primary_conninfo = 'port={next(ports)}'", 30)
+        check.result().expect(0)
 
     def test_an_archiver_that_fails(self):
         node = self.alone()
