@@ -233,14 +233,6 @@ bool may_ask_now(DecisionContext& context, const Election& election, BootTime lo
     return false;
 }
 
-// The term that this node asks for, or is about to publish. 0: it is no candidate.
-Term term_asked_by(const NodeName& node, const Word& word) {
-    if (word.promise && word.promise->to == node) return word.promise->term;
-    // Between two requests it shows its older promise to another node.
-    const bool has_asked_since = word.above > word.promise.value_or(Promise{}).term;
-    return word.misses && has_asked_since ? word.above : 0;
-}
-
 // How long a promise takes is not known, for a voter's disk may be slow. So the time doubles with each term that has
 // elected nobody.
 milliseconds backoff(const State& state, const Policy& policy, std::int64_t rank) {
@@ -251,17 +243,15 @@ milliseconds backoff(const State& state, const Policy& policy, std::int64_t rank
     return std::min(factor * rank * time_per_rank(policy), longest);
 }
 
-// Two that ask in turn would take the promises from each other for ever: who was outbid gives the other one time. Of
-// two with the same term, the later one in the membership is outbid.
+// Two that ask in turn would take the promises from each other for ever: who was outbid gives the other one time,
+// from when it learned of that.
 bool was_outbid(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto place = place_of(local.node, policy);
+    const auto since = std::max(state.asked_at, state.outbid_since).value_or(BootTime{});
     for (const auto& node : view.nodes) {
-        const auto term = term_asked_by(node.node, word_of(node.node, view, policy).value_or(Word{}));
-        const bool outbids = std::pair{term, place} > std::pair{state.asked, place_of(node.node, policy)};
-        const auto until =
-            state.asked_at.value_or(BootTime{}) + backoff(state, policy, place + 1) + 6 * round_trip_to(&node);
-        if (!outbids || view.at >= until) continue;
+        const auto until = since + backoff(state, policy, place + 1) + 6 * round_trip_to(&node);
+        if (!outbids(node.node, view, state, policy) || view.at >= until) continue;
 
         context.wait(Rule::rank_waits, until, {{"rank", place + 1}});
         return true;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "failover/elect.hpp"
 #include "failover/repair.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
@@ -34,6 +35,14 @@ std::int64_t count_promises(Term term, const View& view, const Policy& policy, C
                if (!word) return is_adopted(node, local, policy);
                return word->promise == Promise{term, local.node} && counts(*word);
            });
+}
+
+// The term that this node asks for, or is about to publish. 0: it is no candidate.
+Term term_asked_by(const NodeName& node, const Word& word) {
+    if (word.promise && word.promise->to == node) return word.promise->term;
+    // Between two requests it shows its older promise to another node.
+    const bool has_asked_since = word.above > word.promise.value_or(Promise{}).term;
+    return word.misses && has_asked_since ? word.above : 0;
 }
 
 }  // namespace
@@ -203,6 +212,11 @@ std::int64_t promised_to_us(Term term, const Progress& own, const View& view, co
 
 std::int64_t promised_at_all(Term term, const View& view, const Policy& policy) {
     return count_promises(term, view, policy, [](const Word&) { return true; });
+}
+
+bool outbids(const NodeName& rival, const View& view, const State& state, const Policy& policy) {
+    const auto term = term_asked_by(rival, word_of(rival, view, policy).value_or(Word{}));
+    return std::pair{term, place_of(*view.local, policy)} > std::pair{state.asked, place_of(rival, policy)};
 }
 
 std::int64_t lost_to_promises(const Observation& local, const View& view, const Policy& policy) {

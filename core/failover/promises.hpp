@@ -49,6 +49,9 @@ std::int64_t promises_needed(const View& view, const State& state, const Policy&
 std::int64_t promised_to_us(Term term, const Progress& own, const View& view, const Policy& policy);
 // The same, with those who have not ended their stream from the old primary yet.
 std::int64_t promised_at_all(Term term, const View& view, const Policy& policy);
+// That node asks for a higher term than the local one did. Of two with the same term, the later one in the membership
+// is outbid.
+bool outbids(const NodeName& rival, const View& view, const State& state, const Policy& policy);
 
 // So many nodes have promised to follow nobody with the term of the local primary any more.
 std::int64_t lost_to_promises(const Observation& local, const View& view, const Policy& policy);

@@ -88,6 +88,15 @@ void look_at_lease(State& state, const View& view, const Observation& local) {
         state.found_since = view.at;
 }
 
+// As the primary, or as a candidate in the present election.
+bool is_outbid(const Observation& local, const View& view, const State& state, const Policy& policy) {
+    if (accepts_as(Role::primary, local)) return lost_to_promises(local, view, policy) > 0;
+
+    const auto is_rival = [&](const Observation& node) { return outbids(node.node, view, state, policy); };
+    const bool is_candidate = state.no_primary_since && state.asked_at >= state.no_primary_since;
+    return is_candidate && std::ranges::any_of(view.nodes, is_rival);
+}
+
 void look_at_local(State& state, const View& view, const Policy& policy,
                    const std::vector<const Observation*>& serving) {
     const auto* local = view.local_node();
@@ -110,9 +119,8 @@ void look_at_local(State& state, const View& view, const Policy& policy,
     }
     look_at_lease(state, view, *local);
 
-    since(state.outbid_since,
-          state.by_promises && accepts_as(Role::primary, *local) && lost_to_promises(*local, view, policy) > 0,
-          view.at);
+    if (state.serving_since == view.at) state.outbid_since.reset();  // its time as a candidate does not count
+    since(state.outbid_since, state.by_promises && is_outbid(*local, view, state, policy), view.at);
     const auto synchronous = std::ranges::count_if(view.nodes, [&](const Observation& node) {
         return may_be_waited_for(node.node, local->node, policy) && can_be_synchronous(node, *local, policy) &&
                (policy.sync_strict || policy.find(node.node)->maintenance.empty());

@@ -55,7 +55,7 @@ struct State {
     std::optional<BootTime> promised_at;   // the last promise to another node
     Term cut_for = 0;                      // the last promise for which the old stream has certainly ended
     std::optional<BootTime> asked_at;      // first for the last term
-    std::optional<BootTime> outbid_since;  // a node has promised a higher term than that of the local primary
+    std::optional<BootTime> outbid_since;  // another node has a higher term than the local primary or candidate
 
     // what was kept could not be read: nothing is known of what this node had seen, until it sees a primary
     bool memory_lost = false;

@@ -48,6 +48,32 @@ TEST_F(TheCandidatesTerm, ExceedsEveryPromotionMarker) {
     EXPECT_EQ(decide().promises, promise(7, "b"));
 }
 
+TEST_F(TheCandidatesTerm, RisesOnlyAfterTheRivalHasHadItsTime) {
+    pass(10s);
+    says("c", "promises misses_primary above=6");
+    EXPECT_FALSE(update().outbid_since) << "c is later in the membership";
+
+    says("c", "promises misses_primary above=7");
+    const auto learned_at = view.at;
+    EXPECT_EQ(update().outbid_since, learned_at);
+    pass(400ms - 1ns);
+    EXPECT_FALSE(decide().promises);
+    pass(1ns);
+    EXPECT_EQ(decide().promises, promise(8, "b"));
+}
+
+TEST_F(TheCandidatesTerm, IsNotOutbidInAnotherElection) {
+    says("c", "promises misses_primary above=7");
+    pass(10s);
+    state.no_primary_since = view.at;
+    EXPECT_FALSE(update().outbid_since);
+
+    state.asked_at = view.at;
+    EXPECT_TRUE(update().outbid_since);
+    make_primary(a());
+    EXPECT_FALSE(update().outbid_since);
+}
+
 TEST_F(TheCandidatesTerm, DoesNotOutbidACandidateThatIsAheadAndUnreachable) {
     pass(1s);  // the time that any other candidate gets
     const auto term_beside = [&](const std::string& status) {

@@ -71,6 +71,15 @@ TEST_F(AnOutbidPrimary, IsNotFencedForOneFailedProbe) {
     EXPECT_FALSE(is_fenced());
 }
 
+TEST_F(AnOutbidPrimary, StartsItsTimerAtItsPromotion) {
+    state.serving_since.reset();
+    state.outbid_since = start;
+    pass(1s);
+    EXPECT_EQ(update().outbid_since, start + 1s);
+    pass(1s);
+    EXPECT_EQ(update().outbid_since, start + 1s);
+}
+
 TEST_F(AnOutbidPrimary, StopsItsTimerWhenItBecomesAStandby) {
     EXPECT_EQ(update().outbid_since, start);
 
