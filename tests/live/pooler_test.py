@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """PgBouncer in front of a cluster with default settings: planned changes, failovers, and whoever dies in between."""
+import json
 import os
 import signal
 import time
@@ -175,9 +176,32 @@ class TwoNodes(PooledCluster):
         self.primary.thaw_host()
         until("it sees the pooler", lambda: "points at another" in self.primary.log() or self.points_at(self.primary))
         self.assertTrue(self.points_at(successor))
+
+        self.cluster.kill_agents(self.primary)
+        self.cluster.pgcm(self.primary, "watch", "--once")
+        self.assertTrue(self.points_at(successor), "after a timer's run")
+        warnings = self.primary.log().count("points at another")
+        self.cluster.start_agents(self.primary)
+        until("its next agent sees the pooler",
+              lambda: self.primary.log().count("points at another") > warnings or self.points_at(self.primary))
+        self.assertTrue(self.points_at(successor), "after a restart of the agent")
         successor.thaw_host()
         self.assertIs(self.cluster.healthy(180), successor)
         self.assert_poolers_follow(successor)
+
+    def test_next_agent_of_the_successor_takes_a_pooler_that_was_unreachable(self):
+        (successor,) = self.standbys
+        self.pooler.freeze()
+        self.primary.freeze_host()
+        self.assertIs(self.cluster.wait_primary(self.primary), successor)
+        until("it is stored", lambda: json.loads((successor.state / "state.json").read_text())["last_primary"]
+              == successor.name)
+        self.cluster.kill_agents(successor)
+        self.pooler.thaw()
+        self.cluster.start_agents(successor)
+        until("the pooler follows", lambda: self.pooler.writes_to() == successor.host, 90)
+        self.primary.thaw_host()
+        self.assertIs(self.cluster.healthy(180), successor)
 
     def test_hung_transactions_end_after_a_reload_without_the_kill(self):
         (successor,) = self.standbys

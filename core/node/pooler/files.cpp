@@ -110,11 +110,15 @@ Address client_address(const config::Node& node) {
     return node.conninfo.addresses().front();
 }
 
-std::string route_file_name(const Address& address) {
+std::string file_stem_of(const Address& address) {
     auto host = address.host;
     std::ranges::replace_if(
         host, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '-'; }, '_');
-    return fmt::format("pgcm-{}-{}.ini", host, address.port);
+    return fmt::format("pgcm-{}-{}", host, address.port);
+}
+
+std::string route_file_name(const Address& address) {
+    return file_stem_of(address) + ".ini";
 }
 
 std::string pooler_main_file(const config::Node& initial, const PoolerLayout& layout) {

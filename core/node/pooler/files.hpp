@@ -23,6 +23,8 @@ bool is_own_pooler_entry(std::string_view name);
 // The address at which clients and poolers reach the node.
 Address client_address(const config::Node& node);
 std::string route_file_name(const Address& address);
+// The same without its extension.
+std::string file_stem_of(const Address& address);
 
 // PgBouncer 1.18 reads no quoted name in [databases] (FACTS.md 49).
 bool is_pooler_database_name(std::string_view name);

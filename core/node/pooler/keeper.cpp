@@ -8,7 +8,9 @@
 #include <boost/asio/redirect_error.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include "node/child_call.hpp"
 #include "node/pooler/checks.hpp"
+#include "os/files.hpp"
 
 namespace pgcm::node {
 namespace {
@@ -23,6 +25,11 @@ constexpr milliseconds abandoned_pause_timeout = 3s;
 constexpr milliseconds longest_pause = 8s;
 // While the pooler's entries stay the same, after a check that passed and after one that failed.
 constexpr milliseconds pooler_check_period = 60s, pooler_recheck_period = 5s;
+constexpr milliseconds agreement_write_timeout = 2s;
+
+std::string agreement_path(const config::Config& config, const config::Pooler& pooler) {
+    return config.state_dir + "/" + file_stem_of(pooler_address(pooler)) + ".pooler";
+}
 
 asio::awaitable<void> resume_poolers(std::shared_ptr<PoolerPause> pause) {
     co_await pause->resume();
@@ -34,12 +41,19 @@ PoolerKeeper::PoolerKeeper(const asio::any_io_executor& executor, const config::
                            Log& log)
     : executor_(executor), config_(config), clock_(clock), log_(log) {}
 
+PoolerKeeper::Tended& PoolerKeeper::add(const config::Pooler& configured) {
+    auto& pooler = poolers_.emplace_back(executor_, config_, configured);
+    if (const auto stored = pgcm::read_file(agreement_path(config_, configured)))
+        pooler.stored_agreement = stored->value_or("");
+    return pooler;
+}
+
 void PoolerKeeper::start() {
     const auto ended = [this](const std::exception_ptr& thrown) {
         if (thrown && !stopped_) std::rethrow_exception(thrown);
     };
     for (const auto& configured : config_.poolers) {
-        auto& pooler = poolers_.emplace_back(executor_, config_, configured);
+        auto& pooler = add(configured);
         asio::co_spawn(executor_, poll(pooler), asio::bind_cancellation_slot(pooler.cancel.slot(), ended));
     }
 }
@@ -48,10 +62,13 @@ asio::awaitable<void> PoolerKeeper::tend_once(View view) {
     route_ = failover::client_route(view, config_.policy);
     if (!is_primary()) co_return;
 
-    for (const auto& configured : config_.poolers) {
-        auto& pooler = poolers_.emplace_back(executor_, config_, configured);
+    for (const auto& configured : config_.poolers) add(configured);
+    track_primary(*view.find(route_->primary));
+    for (auto& pooler : poolers_) {
+        pooler.wrong_since = BootTime{};  // no later confirmation will come than that of this view
         const auto outcome = co_await tend(pooler);
         record(pooler, outcome);
+        co_await store_agreement(pooler);
         if (!outcome) pooler.failing_since = clock_.now() - alert_delay;  // there is no second attempt
     }
 }
@@ -93,10 +110,24 @@ void PoolerKeeper::track_primary(const Observation& primary) {
     const std::pair present{primary.node, primary.timeline};
     const auto previous = std::exchange(last_primary_, present);
     if (previous == present) return;
+
+    if (config_.policy.quorum == Quorum::any)
+        agreement_ = fmt::format("{} {} {}\n", primary.node.str(), primary.system_identifier.value_or(0),
+                                 to_string(primary.timeline.value_or(Timeline{})));
     for (auto& pooler : poolers_) {
-        pooler.agreed = false;
+        pooler.agreed = !agreement_.empty() && pooler.stored_agreement == agreement_;
         if (previous.first != NodeName{} && previous.first != present.first) pooler.may_have_stale_connections = true;
     }
+}
+
+asio::awaitable<void> PoolerKeeper::store_agreement(Tended& pooler) {
+    if (!is_primary() || !pooler.agreed || agreement_.empty() || pooler.stored_agreement == agreement_) co_return;
+
+    pooler.stored_agreement = agreement_;
+    const auto path = agreement_path(config_, pooler.console.pooler());
+    const auto store = [&] { return write_durably(path, pooler.stored_agreement).map([] { return std::string{}; }); };
+    const auto stored = co_await call_in_child("", store, agreement_write_timeout);
+    if (!stored && !stopped_) log_.say(Level::warning, "pooler", stored.error().what);
 }
 
 void PoolerKeeper::track_passive_nodes(const View& view) {
@@ -154,6 +185,7 @@ asio::awaitable<void> PoolerKeeper::poll(Tended& pooler) {
         pooler.is_due = false;
         const auto outcome = co_await tend(pooler);
         record(pooler, outcome);
+        co_await store_agreement(pooler);
         if (pooler.is_due) continue;
 
         auto interval = is_primary() ? pooler_poll_on_primary : pooler_poll_on_standby;
@@ -207,7 +239,7 @@ PoolerKeeper::Task PoolerKeeper::tend(Tended& pooler) {
         if (is_right && is_primary() && pooler.may_have_stale_connections)
             done = co_await kill_stale_connections(pooler);
     }
-    if (done) done = check_not_left(pooler);
+    if (done) done = check_not_left(pooler, *state);
     if (!done || state->nodes.empty()) co_return done;
     if (!is_primary() || state->paused_by_pgcm) co_return check_pooler_files(*state, pooler.console.pooler(), config_);
     co_return co_await check(pooler, *state);
@@ -233,10 +265,10 @@ bool PoolerKeeper::may_repoint(const Tended& pooler) const {
 }
 
 // Error: the pooler has left this primary, which nobody confirms.
-Result<void> PoolerKeeper::check_not_left(const Tended& pooler) const {
+Result<void> PoolerKeeper::check_not_left(const Tended& pooler, const PoolerState& state) const {
     if (!is_primary() || !pooler.wrong_since || clock_.now() < *pooler.wrong_since + alert_delay) return {};
-    return fail(fmt::format("pooler {} points at another node, which may have been promoted",
-                            pooler.console.pooler().name.str()),
+    return fail(fmt::format("pooler {} points at another node, {}:{}, which may have been promoted",
+                            pooler.console.pooler().name.str(), state.route.host, state.route.port),
                 "if that node is no primary, restart the pooler");
 }
 
@@ -252,6 +284,7 @@ PoolerKeeper::Task PoolerKeeper::repoint(Tended& pooler, PoolerState state, Node
     auto done = co_await console.repoint(address);
     if (!done) co_return done;
     pooler.wrong_since.reset();
+    if (route_ && route_->primary == primary) pooler.agreed = true;
     if (state.route == address) co_return done;
 
     // KILL is refused during a pause. After a pause that completed, there is no connection to kill.

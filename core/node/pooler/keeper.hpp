@@ -47,6 +47,7 @@ class PoolerKeeper {
         bool lacks_local_file = false;
         bool agreed = false;                      // it has pointed at the present primary
         bool may_have_stale_connections = false;  // to the previous primary
+        std::string stored_agreement;             // see agreement_
         std::optional<BootTime> wrong_since, holder_seen_at, failing_since;
         std::string holder_activity, failure;
         PoolerState checked_state;
@@ -55,13 +56,15 @@ class PoolerKeeper {
     };
     using Task = boost::asio::awaitable<Result<void>>;
 
+    Tended& add(const config::Pooler& configured);
     boost::asio::awaitable<void> poll(Tended& pooler);
     Task tend(Tended& pooler);
     bool may_repoint(const Tended& pooler) const;
     void track_primary(const Observation& primary);
+    boost::asio::awaitable<void> store_agreement(Tended& pooler);
     void track_passive_nodes(const View& view);
     Result<void> check_no_takeover(const Tended& pooler, const PoolerState& state) const;
-    Result<void> check_not_left(const Tended& pooler) const;
+    Result<void> check_not_left(const Tended& pooler, const PoolerState& state) const;
     Task repoint(Tended& pooler, PoolerState state, NodeName primary);
     Task kill_stale_connections(Tended& pooler);
     Task end_abandoned_pause(Tended& pooler, PoolerState state);
@@ -78,6 +81,9 @@ class PoolerKeeper {
     std::optional<failover::ClientRoute> route_;
     // The last primary with its timeline, also while there is no route.
     std::pair<NodeName, std::optional<Timeline>> last_primary_;
+    // Without a lease: that primary as text. Its agent stores this for each pooler that has pointed at it, so that a
+    // restart of the agent does not make it a new primary.
+    std::string agreement_;
     std::map<NodeName, bool> may_have_taken_over_;  // of each passive node that was seen as a standby
     std::shared_ptr<PoolerPause> pause_;
     std::optional<BootTime> resume_after_;
