@@ -284,6 +284,8 @@ void Agent::publish(const failover::Turn& turn) {
     if (failover_.state().has_lost_commits) snapshot.reads = false;
     for (const auto& node : config_.nodes)
         if (!node.tags.empty()) snapshot.tags[node.name] = parse_tags(node.tags).value_or(Tags{});
+    // An agent that only observes may outlive the system, as in an upgrade.
+    if (options_.for_real()) snapshot.known_system = failover_.state().system_identifier;
     snapshot.policy = shared_policy_;
     has_published_ = has_published_ || !awaits_lease_after_reload(turn.view);
     if (has_published_) around_.publisher.publish(std::move(snapshot));

@@ -90,6 +90,13 @@ bool is_undisputed_primary(const TurnSnapshot& seen, const Observation& local, B
            });
 }
 
+// As after an initdb on this host. A system that all nodes have is the cluster's, whatever the agent remembers.
+bool has_foreign_data(const TurnSnapshot& seen, const Observation& local) {
+    return other_system(local, seen.known_system) && std::ranges::any_of(seen.view.nodes, [&](const Observation& node) {
+               return node.system_identifier != local.system_identifier;
+           });
+}
+
 }  // namespace
 
 std::optional<nanoseconds> LocalStatus::lease_left() const {
@@ -103,6 +110,7 @@ bool LocalStatus::leads() const {
     const auto* node = local();
     if (node == nullptr || node->role != Role::primary) return false;
     const auto& seen = snapshot_->seen();
+    if (has_foreign_data(seen, *node)) return false;
     if (seen.leased) return lease_left().has_value() || is_undisputed_primary(seen, *node, now_);
     return std::ranges::all_of(output::primaries_of(seen.view), [&](const Observation* other) {
         return other == node || (node->timeline && other->timeline && *node->timeline > *other->timeline);
@@ -111,7 +119,7 @@ bool LocalStatus::leads() const {
 
 bool LocalStatus::is_standby() const {
     const auto* node = local();
-    return node != nullptr && node->role == Role::standby;
+    return node != nullptr && node->role == Role::standby && !has_foreign_data(snapshot_->seen(), *node);
 }
 
 const output::StatusRow* LocalStatus::row() const {

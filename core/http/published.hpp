@@ -22,6 +22,7 @@ struct TurnSnapshot {
     Decision decision;
     bool leased = false;                         // nobody is primary without a lease
     std::optional<std::uint64_t> max_lag_bytes;  // failover.max_lag
+    std::optional<std::uint64_t> known_system;   // the system identifier that the agent remembers
     std::optional<Lsn> last_lsn;                 // how far the last primary had come
     bool paused = false;                         // a pause holds for the local agent
     bool reads = true;                           // load balancers may send readers to the local node

@@ -149,6 +149,19 @@ TEST(Health, nobody_new_can_log_in) {
     EXPECT_EQ(check("/liveness", seen), 200);
 }
 
+TEST(Health, a_server_with_the_data_of_another_cluster_gets_no_clients) {
+    for (auto [seen, path] : {std::pair{sample(), "/primary"}, {standby_sample(), "/replica"}}) {
+        seen.known_system = seen.view.nodes[0].system_identifier;
+        ASSERT_EQ(check(path, seen), 200);
+        for (auto& node : seen.view.nodes)
+            if (node.node == seen.view.local) node.system_identifier = 1;
+        EXPECT_EQ(check(path, seen), 503);
+        EXPECT_EQ(check("/read-only", seen), 503);
+        for (auto& node : seen.view.nodes) node.system_identifier = 1;
+        EXPECT_EQ(check(path, seen), 200) << "after pg_upgrade by hand";
+    }
+}
+
 TEST(Health, nobody_is_primary_without_a_lease_where_there_is_one) {
     TurnSnapshot seen = sample();
     seen.leased = true;
