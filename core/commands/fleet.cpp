@@ -115,7 +115,12 @@ asio::awaitable<void> probe_cluster(const config::Config& config, const Clock& c
     co_await monitor::side_by_side(std::move(probes));
 
     probed.alerts = failover::assess(probed.view, policy);
-    if (const auto full = disk ? monitor::alert_of(*disk, config.local) : std::nullopt) probed.alerts.push_back(*full);
+    if (const auto full = disk ? monitor::alert_of(*disk, config.local) : std::nullopt) {
+        // The agent's report of it has no figures.
+        std::erase_if(probed.alerts,
+                      [&](const Alert& alert) { return alert.code == full->code && alert.node == full->node; });
+        probed.alerts.push_back(*full);
+    }
     std::stable_sort(probed.alerts.begin(), probed.alerts.end(),
                      [](const Alert& a, const Alert& b) { return a.severity > b.severity; });
     probed.verdict = failover::verdict(probed.view, probed.alerts);

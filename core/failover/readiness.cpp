@@ -20,9 +20,8 @@ constexpr milliseconds longest_archive_stall = 60s;
 
 void add_agent_alerts(const Observation& node, const View& view, const Policy& policy, Alerts& alerts) {
     for (auto& alert : host_alerts_of(node, view)) {
-        const bool measured_here = alert.code == AlertCode::disk_full && node.node == view.local;
         if (is_critical_on_primary(alert.code) && node.role == Role::primary) alert.severity = Severity::critical;
-        if (!measured_here) alerts.push_back(std::move(alert));
+        alerts.push_back(std::move(alert));
     }
     if (node.hides_agent_status) alerts.push_back({AlertCode::agent_status_hidden, Severity::warning, node.node, {}});
     if (!node.sessions || !expects_agents(view, policy)) return;

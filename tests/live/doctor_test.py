@@ -455,6 +455,8 @@ class Alone(Scenario):
         self.cluster.start_agents()
         until("the agent tells", lambda: "disk_full" in
               [alert["code"] for alert in self.node.get("/status")[1].get("alerts", [])])
+        until("so does a wait", lambda: self.cluster.pgcm(self.node, "status", "--wait", "--timeout", "1s").code == 3)
+        self.assertEqual(told("disk_full"), [("critical", "p1")])
         filler.unlink()
         self.cluster.end_agents()
         self.cluster.pgcm(self.node, "status").expect(0)

@@ -75,7 +75,7 @@ TEST_F(Readiness, HostAlertsReachOtherHosts) {
     EXPECT_EQ(message, "rules | alert=disk_full alert=wal_diverged");
     EXPECT_EQ(read_word(word_in(message), {}), Word{});
     a().rules = {{agent_session(b().node), message}, {agent_session(c().node), message}};
-    EXPECT_EQ(alerts(), "wal_diverged b;disk_full c;wal_diverged c;");
+    EXPECT_EQ(alerts(), "disk_full b;wal_diverged b;disk_full c;wal_diverged c;");
 }
 
 TEST_F(Readiness, OnlyRulesThatLockClientsOutMustBeEqual) {
