@@ -306,23 +306,35 @@ asio::awaitable<void> NodeProbe::watch_history() {
     }
 }
 
+// The size of the databases may take too long, which must not hide the slots or a wraparound.
 asio::awaitable<void> NodeProbe::take_inventory(postgres::Session& session, BootTime give_up_at) {
-    auto tables = co_await session.query(inventory_sql(session.server_version()), left(give_up_at));
-    if (!tables) {
-        inventory_problem_ = tables.error().message;
-        co_return;
+    auto latest = inventory_;
+    std::string problem;
+    for (const auto size : {DatabaseSize::omitted, DatabaseSize::measured}) {
+        const auto tables = co_await session.query(inventory_sql(session.server_version(), size), left(give_up_at));
+        if (!tables) {
+            problem = tables.error().message;
+            break;
+        }
+        const auto text = tables->empty() ? std::string{} : tables->back().single().value_or("");
+        auto inventory = read_inventory(text, clock_.now());
+        if (!inventory) {
+            problem = inventory.error().what;
+            break;
+        }
+        if (size == DatabaseSize::omitted && latest) inventory->database_bytes = latest->database_bytes;
+        latest = std::move(*inventory);
     }
-    const auto text = tables->empty() ? std::string{} : tables->back().single().value_or("");
-    const auto inventory = read_inventory(text, clock_.now());
-    inventory_problem_ = inventory ? "" : inventory.error().what;
-    if (inventory) inventory_ = *inventory;
+    inventory_ = std::move(latest);
+    inventory_problem_ = std::move(problem);
 }
 
 void NodeProbe::add_inventory(Observation& seen) const {
     seen.inventory = inventory_;
     if (!inventory_problem_.empty()) seen.missing.push_back({"inventory", inventory_problem_});
     if (!inventory_) return;
-    if (!inventory_->database_bytes) seen.missing.push_back({"database_bytes", "pg_monitor"});
+    if (!inventory_->database_bytes && inventory_problem_.empty())
+        seen.missing.push_back({"database_bytes", "pg_monitor"});
     if (!inventory_->wal_bytes) seen.missing.push_back({"wal_bytes", "pg_monitor"});
 }
 
@@ -602,7 +614,8 @@ asio::awaitable<void> NodeProbe::watch_inventory(milliseconds period) {
         if (const auto opened = co_await inventory_session_.connect(target_.conninfo, left(give_up_at)); opened)
             co_await take_inventory(inventory_session_, give_up_at);
         inventory_session_.close();
-        inventory_due_at_ = clock_.now() + (inventory_ ? period : std::min<milliseconds>(period, inventory_retry));
+        const bool was_complete = inventory_ && (inventory_->database_bytes || inventory_problem_.empty());
+        inventory_due_at_ = clock_.now() + (was_complete ? period : std::min<milliseconds>(period, inventory_retry));
     }
 }
 

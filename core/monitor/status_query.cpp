@@ -337,11 +337,12 @@ bool replication_takes_status(int server_version) {
     return postgres::replication_accepts_batches(server_version);
 }
 
-std::string inventory_sql(int server_version) {
+std::string inventory_sql(int server_version, DatabaseSize size) {
+    constexpr std::string_view sum_of_sizes = R"(CASE WHEN pg_has_role('pg_read_all_stats', 'USAGE') THEN
+    (SELECT sum(pg_database_size(oid))::int8 FROM pg_database) END)";
     const std::string_view wal_status = server_version >= 130000 ? "wal_status" : "NULL::text AS wal_status";
     return fmt::format(R"(SELECT row_to_json(v) FROM (SELECT
-  CASE WHEN pg_has_role('pg_read_all_stats', 'USAGE') THEN
-    (SELECT sum(pg_database_size(oid))::int8 FROM pg_database) END AS database_bytes,
+  {} AS database_bytes,
   CASE WHEN has_function_privilege('pg_ls_waldir()', 'EXECUTE') THEN
     (SELECT json_build_object('bytes', coalesce(sum(size), 0)::int8, 'files', count(*)) FROM pg_ls_waldir()
       WHERE name ~ '^[0-9A-F]{{24}}$') END AS wal,
@@ -349,7 +350,7 @@ std::string inventory_sql(int server_version) {
     restart_lsn::text, pg_wal_lsn_diff(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
       ELSE pg_current_wal_lsn() END, restart_lsn)::int8 AS retained_bytes, {}
     FROM pg_replication_slots) s) AS slots, {}) v)",
-                       wal_status, wraparound_column());
+                       size == DatabaseSize::measured ? sum_of_sizes : "NULL", wal_status, wraparound_column());
 }
 
 Result<ServerSettings> read_settings(std::string_view text) try {

@@ -55,7 +55,9 @@ Result<void> read_witness(std::string_view json, const ServerSettings& settings,
 Vote read_vote(const nlohmann::json& row, const ServerSettings& settings, const LeaseLock& lock);
 
 // The costly figures: sizes, pg_wal, slots.
-std::string inventory_sql(int server_version);
+// To measure it, the server looks at each file.
+enum class DatabaseSize { omitted, measured };
+std::string inventory_sql(int server_version, DatabaseSize size = DatabaseSize::measured);
 Result<Inventory> read_inventory(std::string_view json, BootTime now);
 
 // Whether anything differs that a rule may turn on; figures that move all the time are left out.

@@ -157,6 +157,8 @@ class Retained(Scenario):
         self.assertGreater(alert["facts"]["retained_bytes"], 1 << 30)
         self.assertLessEqual(alert["facts"]["retained_bytes"], retained)
         self.assertIn("the slot backup_z on p1 retains 1.0 GiB of WAL", alert["text"])
+        primary.sql("REVOKE EXECUTE ON FUNCTION pg_database_size(oid) FROM public")
+        self.assertEqual([alert["severity"] for alert in self.alerts()], ["warning"], "without the databases' size")
         self.cluster.start_agents()  # which looks at the slots first, and then once a minute
         until("the agent tells of it", lambda: "slot backup_z on p1 retains" in primary.log())
         self.assertEqual(primary.sql("SELECT slot_name FROM pg_replication_slots"), [("backup_z",)])
