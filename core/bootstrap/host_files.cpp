@@ -84,4 +84,19 @@ Result<std::string> with_files_of_this_host(std::string toml, const config::Conf
     return toml;
 }
 
+std::string with_hooks_of_this_host(std::string toml, const JoiningHost& host) {
+    if (!host.present) return toml;
+
+    const auto& hooks = host.present->hooks;
+    for (const auto& [key, hook] : {std::pair{"on_event", hooks.on_event}, {"before_promote", hooks.before_promote}}) {
+        const auto value = hook.shell.empty() ? config::toml_array(hook.argv) : config::toml_readable(hook.shell);
+        if (!hook.empty()) toml = config::with_value(toml, "hooks", key, value);
+    }
+    if (host.present->sources.given.contains("hooks.timeout"))
+        toml = config::with_value(toml, "hooks", "timeout", config::toml_string(config::print_duration(hooks.timeout)));
+    if (const auto& watchdog = host.present->lease.watchdog; !watchdog.empty())
+        toml = config::with_value(toml, "lease", "watchdog", config::toml_readable(watchdog));
+    return toml;
+}
+
 }  // namespace pgcm::bootstrap

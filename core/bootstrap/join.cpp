@@ -393,7 +393,7 @@ class Join {
         const auto with_files = with_files_of_this_host(cluster_.toml, cluster_.config, host);
         if (!with_files) return fail(with_files.error());
 
-        toml_ = for_this_host(*with_files, name_, server_);
+        toml_ = for_this_host(with_hooks_of_this_host(*with_files, host), name_, server_);
         const auto set = [&](std::string_view section, std::string_view key, const std::string& value) {
             toml_ = config::with_value(toml_, section, key, value.empty() ? "" : config::toml_readable(value));
         };

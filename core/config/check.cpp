@@ -96,6 +96,17 @@ void check_binaries(const ServerSettings& server, Findings& out) {
                 "install the server's package of that version, or correct bin_dir");
 }
 
+// Only a program that is named by its whole path: the agent's PATH and the shell's expansions are not known here.
+void check_hook(std::string_view key, const Command& hook, Findings& out) {
+    const auto program =
+        hook.argv.empty() ? hook.shell.substr(0, hook.shell.find_first_of(" \t\n")) : hook.argv.front();
+    if (!program.starts_with('/') || program.find_first_of("{$`'\"\\*?[;&|<>") != std::string::npos) return;
+    if (const auto error = refusal(program, to_run); error)
+        add(out, Severity::warning, FindingCode::programs, key,
+            fmt::format("{} cannot be run: {}", in_quotes(program), error.message()),
+            "install it outside /home, which the agent's unit hides, or correct the path");
+}
+
 void check_data_dir(const ServerSettings& server, Findings& out) {
     const auto say = [&](Severity severity, std::string what, std::string remedy) {
         add(out, severity, FindingCode::data_directory, "postgres.data_dir", std::move(what), std::move(remedy));
@@ -207,7 +218,9 @@ std::vector<Finding> check(const Config& config) {
         check_data_dir(config.server, out);
         check_readable("postgres.config_file", config.server.config_file, out);
         check_watchdog(config, out);
+        check_hook("hooks.before_promote", config.hooks.before_promote, out);
     }
+    check_hook("hooks.on_event", config.hooks.on_event, out);
     check_etcd(config, out);
     check_readable("serve.cert", config.serve.cert, out);
     check_readable("serve.key", config.serve.key, out);

@@ -174,7 +174,7 @@ inline const std::map<FindingCode, std::string_view> finding_conditions{
     {FindingCode::not_a_node, "this host has no node"},
     {FindingCode::voters_few, "there are fewer than three voters, or etcd lacks its votes"},
     {FindingCode::run_as, "postgres.run_as names no user, or is unset under root"},
-    {FindingCode::programs, "postgres.bin_dir is unset, or lacks a program"},
+    {FindingCode::programs, "postgres.bin_dir or a hook lacks a program"},
     {FindingCode::data_directory, "postgres.data_dir is unusable, has the wrong owner or mode, or is not the server's"},
     {FindingCode::file_unreadable, "a file that the configuration names is unreadable"},
     {FindingCode::watchdog, "lease.watchdog is not a writable device, or there is no lease"},

@@ -93,6 +93,7 @@ class Conversion {
         const bool is_strict = settings_.flag(setting("synchronous_mode_strict")).value_or(false);
         if (!is_synchronous_) return;
 
+        is_strict_ = is_strict;
         draft_.set_text("durability", is_strict ? "strict" : "relaxed", "synchronous_mode_strict");
         if (!is_strict)
             draft_.warn(
@@ -150,6 +151,8 @@ class Conversion {
             draft_.set_text("on_crash", start_timeout == 0 ? "failover" : "restart", "primary_start_timeout");
         constexpr std::int64_t default_lag = 1 << 20;  // Patroni's; pgcm's is no limit
         const auto lag = amount("maximum_lag_on_failover").value_or(default_lag);
+        // The lag includes WAL that no commit has waited for, so a limit would refuse a failover that loses nothing.
+        if (is_strict_) return;
         draft_.set_text("max_lag", print_size(static_cast<std::uint64_t>(lag)), "maximum_lag_on_failover");
     }
 
@@ -213,6 +216,9 @@ class Conversion {
                 "unlike Patroni, pgcm still promotes if hooks.before_promote exceeds hooks.timeout; to call "
                 "sudo there, see the comments in pgcm-watch.service",
                 Weight::loses_data);
+            draft_.warn(
+                "join copies hooks.before_promote; if it differs between hosts, install an import on each first",
+                Weight::loses_data);
         }
 
         draft_.section("[log]");
@@ -237,7 +243,7 @@ class Conversion {
     Document& settings_;  // has the cluster-wide keys; see setting()
     Draft draft_;
     ConvertedNodes nodes_;
-    bool is_synchronous_ = false, uses_quorum_ = false;
+    bool is_synchronous_ = false, is_strict_ = false, uses_quorum_ = false;
 };
 
 }  // namespace

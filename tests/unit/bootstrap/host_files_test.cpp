@@ -54,6 +54,20 @@ TEST_F(HostFiles, come_from_the_present_configuration_or_are_missed) {
     EXPECT_EQ(instead_of("alpha.pem"), "beta.pem");
 }
 
+TEST_F(HostFiles, the_hosts_own_hooks_stay) {
+    const auto theirs = toml_with("a.pem") + "[hooks]\nbefore_promote = '/bin/fence db-two'\non_event = 'notify'\n";
+    EXPECT_EQ(with_hooks_of_this_host(theirs, host), theirs);
+
+    const auto* own =
+        "[hooks]\nbefore_promote = ['/bin/fence', 'db-one']\ntimeout = '1m'\n[lease]\nwatchdog = '/dev/w'";
+    host.present = config::parse(toml_with("a.pem") + own, "present").value();
+    const auto joined = config::parse(with_hooks_of_this_host(theirs, host), "ours").value();
+    EXPECT_EQ(joined.hooks.before_promote, host.present->hooks.before_promote);
+    EXPECT_EQ(joined.hooks.on_event.shell, "notify");
+    EXPECT_EQ(joined.hooks.timeout, 60s);
+    EXPECT_EQ(joined.lease.watchdog, "/dev/w");
+}
+
 TEST(SocketDirectory, is_relative_to_the_data_directory) {
     using postgres::absolute_socket_directory;
     EXPECT_EQ(absolute_socket_directory(".", "/data/main"), "/data/main");

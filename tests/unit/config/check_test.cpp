@@ -75,6 +75,17 @@ TEST_F(Check, MissingPrograms) {
     EXPECT_EQ(findings().substr(0, 8), "warning ");
 }
 
+TEST_F(Check, MissingHooks) {
+    config_.hooks.before_promote.shell = (dir_ / "bin/fence").string() + " p2";
+    EXPECT_TRUE(findings().starts_with("warning hooks.before_promote: " + path("bin/fence") + " cannot be run"));
+    for (const std::string name : {"bin/pg_ctl p2", "bin/pg_ctl;true", "bin/fence-{node}"}) {
+        config_.hooks.before_promote.shell = dir_ / name;
+        EXPECT_EQ(findings(), "") << name;
+    }
+    config_.hooks.on_event.argv = {dir_ / "bin/notify", "x"};
+    EXPECT_TRUE(findings().starts_with("warning hooks.on_event: " + path("bin/notify") + " cannot be run"));
+}
+
 TEST_F(Check, Watchdogs) {
     config_.lease.watchdog = (dir_ / "watchdog").string();
     EXPECT_EQ(findings(), "warning lease.watchdog: is never fed: failover.quorum is not \"majority\" | leave it out");

@@ -182,11 +182,13 @@ TEST(PatroniImport, converts_the_synchronous_modes) {
     const auto strict = with("synchronous_mode: on\nsynchronous_mode_strict: True").config.policy;
     EXPECT_TRUE(strict.sync_strict);
     EXPECT_EQ(strict.sync_mode, SyncMode::priority);
+    EXPECT_FALSE(strict.max_lag_bytes) << "it would refuse a failover that loses nothing";
 
     const auto quorum = with("synchronous_mode: quorum\nsynchronous_node_count: 5");
     EXPECT_FALSE(quorum.config.policy.sync_strict);
     EXPECT_EQ(quorum.config.policy.sync_mode, SyncMode::quorum);
     EXPECT_EQ(quorum.config.policy.sync_count, 2);
+    EXPECT_TRUE(quorum.config.policy.max_lag_bytes);
     EXPECT_TRUE(quorum.warns("may lack commits"));
     EXPECT_TRUE(quorum.warns("lowered to the number of standbys"));
 
@@ -255,6 +257,7 @@ TEST(PatroniImport, converts_the_rest_api_the_watchdog_and_the_hook) {
         return converted({bare_file, "postgresql: {pre_promote: '" + command + "'}"});
     };
     EXPECT_FALSE(hook("/bin/fence p2").config.hooks.before_promote.empty());
+    EXPECT_TRUE(hook("/bin/fence p2").warns("if it differs between hosts"));
     for (const auto* command : {"/bin/fence --password s3cret", "/bin/fence a;b"})
         EXPECT_TRUE(hook(command).warns("postgresql.pre_promote")) << command;
 
