@@ -122,6 +122,18 @@ class ThreeNodes(Rotation):
             self.assertTrue(passfile.read_text().startswith(others))
             passfile.write_text(passfile.read_text().removeprefix(others))
 
+    def test_1_two_passwords_for_the_nodes_are_refused(self):
+        standby = self.standbys[0]
+        passfile = standby.home / ".pgpass"
+        entries = passfile.read_text()
+        passfile.write_text(f"{self.standbys[1].host}:*:unused:pgcm:stale\n{entries}")
+        try:
+            until("the agent sees it", lambda: self.cluster.pgcm(self.primary, "rotate", "--dry-run").code == 5)
+            self.assertRegex(self.rotate(code=5).err, f"on {standby.name}: .* has two passwords")
+        finally:
+            passfile.write_text(entries)
+        self.assertEqual([(node.secrets(), node.leftovers()) for node in self.cluster], 3 * [(self.before, [])])
+
     def test_2_former_primary_is_down_and_must_be_rewound(self):
         with self.application() as clients:
             self.cluster.lose_host(self.primary)
