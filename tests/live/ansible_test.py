@@ -39,7 +39,8 @@ FILTERS = runpy.run_path(SOURCE / "packaging/ansible/roles/pgcm/filter_plugins/p
 
 def member(name, primary, nodes="abc", **state):
     status = {"local": name, "primary": primary, "nodes": [{"node": node} for node in nodes]}
-    return {"configured": True, "enabled": True, "active": True, "needs_package": False, "status": status, **state}
+    return {"configured": True, "enabled": True, "active": True, "needs_package": False, "status": status,
+            "node_name": name, "may_serve": False, **state}
 
 
 class Filters(unittest.TestCase):
@@ -52,9 +53,26 @@ class Filters(unittest.TestCase):
             "no primary": {"a": member("a", None), "c": blank},
             "no agent is enabled": {"a": blank, "b": member("b", "a", enabled=False), "c": blank},
             "c cannot join without the host of the primary a": {"b": member("b", "a"), "c": blank},
-            "failed on a: line 3": {"a": member("a", None, status={}, status_error="line 3"), "b": member("b", "b")}}
+            "failed on a: line 3": {"a": member("a", None, status={}, status_error="line 3"), "b": member("b", "b")},
+            "b runs a primary": {"a": blank, "b": {**blank, "may_serve": True}, "c": blank}}
         for refusal, hosts in cases.items():
             self.assertIn(refusal, FILTERS["plan"](hosts, list("abc"))["refusal"])
+
+    def test_removed_nodes_have_the_names_of_nodes(self):
+        def plan(hosts, removed):
+            return FILTERS["plan"](hosts, list(hosts), removed)
+        hosts = {"a.example": member("a", "a"), "b.example": member("b", "a")}
+        self.assertEqual(plan(hosts, ["c", "earlier.example"])["removing"], ["c"])
+        self.assertIn("the name of the node is c", plan(hosts, ["c.example"])["refusal"])
+        hosts["c.example"] = member("c", None, configured=False, enabled=False, status={})
+        self.assertIn("would join again", plan(hosts, ["c"])["refusal"])
+
+    def test_the_server_that_pgcm_would_take(self):
+        main, standby = "15 main 5432 online postgres /data/a log", "15 b 5433 online,recovery postgres /data/b log"
+        find = FILTERS["running_primary"]
+        self.assertEqual(find([main], ""), {"cluster": "15/main", "owner": "postgres"})
+        self.assertEqual(find([standby, main], "/data/a/"), find([main], ""))
+        self.assertEqual([find([standby], ""), find([main, standby], ""), find([main], "/new"), find([], "")], 4 * [{}])
 
     def test_edits_reach_any_list_of_entries(self):
         lists = [list(order) for length in range(5) for order in itertools.permutations("abcd", length)]
@@ -90,6 +108,23 @@ class Sites(Hosts):
             node.machine.power_off()
         self.sh(remote, "sudo pgcm recover --yes", seconds=180)
         until("the address of site b", lambda: f"{NETWORK}.91/32" in remote.shell("ip -4 address").out)
+
+
+class TwoClusters(Hosts):
+    def make_cluster(self):
+        return AnsibleHosts()
+
+    def test_the_proxy_of_another_cluster_is_refused(self):
+        production, staging, unused, proxy = self.cluster
+        for node in (staging, unused):
+            self.cluster.remove_from_inventory(node)
+        self.cluster.add_to_groups(proxy, "pgcm_haproxy")
+        self.cluster.play(APPLY).expect(0)
+
+        self.cluster.add_to_inventory(staging)
+        self.cluster.remove_from_inventory(production)
+        self.assertIn("belongs to another cluster", self.cluster.play(APPLY).expect(FAILED).errors())
+        self.assertIn(production.address, proxy.machine.read("/etc/haproxy/haproxy.cfg"))
 
 
 class Role(Hosts):
@@ -175,6 +210,10 @@ class Role(Hosts):
             for message in messages:
                 self.assertIn(message, errors)
         self.cluster.set_variables("", "host_vars/p3.yml")
+
+        self.sql(self.p2, "CREATE DATABASE shop")
+        self.assertIn("p2 runs a primary", self.play_without_effect(APPLY, FAILED).errors())
+        self.sql(self.p2, "DROP DATABASE shop")
 
         checked = self.play_without_effect(CHECK)
         self.assertEqual(checked.changed(), ["p1", "p2", "p3"])

@@ -152,6 +152,16 @@ def members_seen_by(host: Document) -> list[str]:
     return [node["node"] for node in host["status"].get("nodes", []) + host["status"].get("copies", [])]
 
 
+def running_primary(clusters: Sequence[str], data_dir: str) -> dict[str, str]:
+    """Of the lines of pg_lsclusters, the server that pgcm would take, if it runs and is no standby."""
+    rows = [row for row in map(str.split, clusters) if not data_dir or row[5:6] == [os.path.normpath(data_dir)]]
+    if len(rows) != 1:
+        return {}
+    version, name, _, states, owner, *_ = rows[0]
+    is_primary = "online" in states and "recovery" not in states
+    return {"cluster": f"{version}/{name}", "owner": owner} if is_primary else {}
+
+
 def plan_new_cluster(hosts: Mapping[str, Document], group: list[str]) -> dict[str, Any]:
     """No host that answered has an enabled agent. One that did not answer may have the cluster."""
     if missing := [name for name in group if name not in hosts]:
@@ -164,6 +174,9 @@ def plan_new_cluster(hosts: Mapping[str, Document], group: list[str]) -> dict[st
     if configured and not is_interrupted_init:
         raise Refusal(f"pgcm is configured on {', '.join(configured)}, but no agent is enabled; "
                       "run there: systemctl enable --now pgcm-watch")
+    if serving := [name for name in group if name != founder and hosts[name]["may_serve"]]:
+        raise Refusal(f"{founder} would create the cluster, but {serving[0]} runs a primary that may have data; "
+                      "list that host first in the group, or move its data away")
     return {"founder": founder, "primary": founder, "operator": founder, "members": [],
             "joining": [name for name in group if name != founder], "removing": [], "has_all_members": True}
 
@@ -191,8 +204,12 @@ def plan_existing_cluster(hosts: Mapping[str, Document], enabled: list[str], rem
         raise Refusal(f"{', '.join(joining)} cannot join without the host of the primary {primaries[0]}; "
                       "it must be reachable, and not excluded by --limit or serial")
     for name in hosts:
-        if node_of[name] in removed or (name in joining and name in removed):
+        if node_of[name] in removed or (name in joining and {name, hosts[name]["node_name"]} & {*removed}):
             raise Refusal(f"{name} is in pgcm_removed_nodes, and would join again; take it out of the group")
+    for name in removed:
+        node = name.partition(".")[0]
+        if name not in nodes and node in nodes and node not in {*node_of.values(), *removed}:
+            raise Refusal(f"pgcm_removed_nodes has {name}, which is no node; the name of the node is {node}")
 
     return {"founder": "", "primary": primary, "operator": operator, "members": members, "joining": joining,
             "removing": [node for node in nodes if node in removed],
@@ -233,6 +250,13 @@ def route_alerts(status_json: str) -> list[str]:
 
 
 # --- other hosts and backups
+
+
+def is_other_cluster(status: Document, expected: Document) -> bool:
+    """Of two results of pgcm status. Clusters often have the same name."""
+    ours, theirs = ({node.get("system_identifier") for node in each.get("nodes", [])} - {None}
+                    for each in (expected, status))
+    return bool(ours and theirs) and ours.isdisjoint(theirs)
 
 
 def host_of(member: Document) -> str:
@@ -364,4 +388,5 @@ class FilterModule:
                 "pgcm_canonical_address": canonical_address, "pgcm_route_alerts": route_alerts,
                 "pgcm_local_host": local_host, "pgcm_on_host": on_host, "pgcm_sql_literal": sql_literal,
                 "pgcm_backup_command": backup_command, "pgcm_last_backup_command": last_backup_command,
-                "pgcm_backups_need_restart": backups_need_restart, "pgcm_local_node": local_node}
+                "pgcm_backups_need_restart": backups_need_restart, "pgcm_local_node": local_node,
+                "pgcm_running_primary": running_primary, "pgcm_is_other_cluster": is_other_cluster}

@@ -27,6 +27,20 @@
   changed_when: ansible_check_mode and (_pgcm_needs_package or not _pgcm_key.stat.exists)
   failed_when: false
 
+- name: Read the status of the cluster from a node
+  ansible.builtin.command:
+    argv: [pgcm, status, --json]
+  delegate_to: "{{ _pgcm_operator }}"
+  register: _pgcm_expected
+  check_mode: false
+  changed_when: false
+  failed_when: _pgcm_expected.stdout == ''
+
+- name: Refuse to take a host that works for another cluster
+  ansible.builtin.fail:
+    msg: "{{ _pgcm_config }} belongs to another cluster; take this host out of the inventory, or delete that file"
+  when: _pgcm_status.stdout | default('{}', true) | from_json | pgcm_is_other_cluster(_pgcm_expected.stdout | from_json)
+
 - name: Admit this host, and configure it
   vars:
     _pgcm_seen: "{{ _pgcm_status.stdout | default('{}', true) | from_json }}"
