@@ -38,10 +38,17 @@ void since(std::map<std::string, BootTime>& moments, const std::vector<const Obs
     }
 }
 
+// Of two primaries, the one on the older timeline may be kept. The newer timeline is gone once its primary streams
+// from that one, or is no member any more.
+bool has_replaced_last_primary(const Observation& primary, const View& view, const State& state, const Policy& policy) {
+    const auto* last = view.find(state.last_primary.value_or(primary.node));
+    return last == nullptr || streams(*last, primary, policy);
+}
+
 void learn_from_primary(State& state, const Observation& primary, const View& view, const Policy& policy) {
     // By promises the term tells which promotion was the last one: leading() has seen to that.
     const bool older = state.last_timeline && primary.timeline && *primary.timeline < *state.last_timeline;
-    if (older && !state.by_promises) return;
+    if (older && !state.by_promises && !has_replaced_last_primary(primary, view, state, policy)) return;
     // Nobody knows how long the first primary that this agent sees has led; a later one took over from the one before.
     const bool takes_over = state.last_primary != primary.node || state.last_timeline != primary.timeline;
     if (!state.led_since)

@@ -83,6 +83,19 @@ TEST(Remember, learns_nothing_from_an_older_primary) {
     EXPECT_FALSE(state.no_primary_since) << "but it is a primary";
 }
 
+TEST(Remember, learns_from_an_older_primary_once_the_last_one_streams_from_it_or_is_removed) {
+    const auto remembered = [](std::string_view last_primary, bool is_streaming) {
+        Pair pair;
+        pair.state.last_primary = called(last_primary);
+        pair.state.last_timeline = Timeline{3};
+        if (!is_streaming) pair.b().wal_receiver.reset();
+        return pair.look().last_timeline;
+    };
+    EXPECT_EQ(remembered("b", true), Timeline{2});
+    EXPECT_EQ(remembered("b", false), Timeline{3});
+    EXPECT_EQ(remembered("removed", false), Timeline{2});
+}
+
 TEST(Remember, learns_nothing_from_two_primaries) {
     Pair pair;
     pair.b().role = Role::primary;
