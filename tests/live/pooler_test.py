@@ -203,6 +203,25 @@ class TwoNodes(PooledCluster):
         self.primary.thaw_host()
         self.assertIs(self.cluster.healthy(180), successor)
 
+    def test_second_promotion_to_the_same_timeline_takes_the_pooler(self):
+        (successor,) = self.standbys
+        self.cluster.expects_conflicts = True
+        self.pgcm("config", "set", "conflict.keep=manual")
+        self.addCleanup(self.pgcm, "config", "unset", "conflict.keep")
+        self.primary.freeze_host()
+        until("the pooler follows", lambda: self.pooler.writes_to() == successor.host, 90)
+        timeline = successor.timeline()
+        self.primary.thaw_host()
+        self.pgcm("demote", "--yes", "--to", self.primary.name, node=successor)
+        self.assertIs(self.cluster.healthy(180), self.primary)
+        self.assert_poolers_follow(self.primary)
+
+        self.cluster.lose_host(self.primary)
+        until("the pooler follows again", lambda: self.pooler.writes_to() == successor.host, 90)
+        self.assertEqual(successor.timeline(), timeline)
+        self.cluster.start_agents(self.primary)
+        self.assertIs(self.cluster.healthy(180), successor)
+
     def test_hung_transactions_end_after_a_reload_without_the_kill(self):
         (successor,) = self.standbys
         with Session(self.pooler.client) as hanging:

@@ -31,6 +31,11 @@ std::string agreement_path(const config::Config& config, const config::Pooler& p
     return config.state_dir + "/" + file_stem_of(pooler_address(pooler)) + ".pooler";
 }
 
+bool is_local_standby(const View& view) {
+    const auto* local = view.local_node();
+    return local != nullptr && accepts_as(Role::standby, *local);
+}
+
 asio::awaitable<void> resume_poolers(std::shared_ptr<PoolerPause> pause) {
     co_await pause->resume();
 }
@@ -60,9 +65,10 @@ void PoolerKeeper::start() {
 
 asio::awaitable<void> PoolerKeeper::tend_once(View view) {
     route_ = failover::client_route(view, config_.policy);
+    is_standby_ = is_local_standby(view);
+    for (const auto& configured : config_.poolers) co_await store_agreement(add(configured));
     if (!is_primary()) co_return;
 
-    for (const auto& configured : config_.poolers) add(configured);
     track_primary(*view.find(route_->primary));
     for (auto& pooler : poolers_) {
         pooler.wrong_since = BootTime{};  // no later confirmation will come than that of this view
@@ -89,6 +95,7 @@ void PoolerKeeper::wake() {
 void PoolerKeeper::observe(const View& view) {
     if (poolers_.empty()) return;
     track_passive_nodes(view);
+    is_standby_ = is_local_standby(view);
     const auto before = std::exchange(route_, failover::client_route(view, config_.policy));
 
     if (route_ && resume_after_ && route_->seen_at >= *resume_after_) {
@@ -120,12 +127,14 @@ void PoolerKeeper::track_primary(const Observation& primary) {
     }
 }
 
+// A standby stores none: its next promotion is a new one, even if that reuses the number of a timeline.
 asio::awaitable<void> PoolerKeeper::store_agreement(Tended& pooler) {
-    if (!is_primary() || !pooler.agreed || agreement_.empty() || pooler.stored_agreement == agreement_) co_return;
+    if (!is_standby_ && !(is_primary() && pooler.agreed)) co_return;
+    const auto agreement = is_standby_ ? std::string{} : agreement_;
+    if (std::exchange(pooler.stored_agreement, agreement) == agreement) co_return;
 
-    pooler.stored_agreement = agreement_;
     const auto path = agreement_path(config_, pooler.console.pooler());
-    const auto store = [&] { return write_durably(path, pooler.stored_agreement).map([] { return std::string{}; }); };
+    const auto store = [&] { return write_durably(path, agreement).map([] { return std::string{}; }); };
     const auto stored = co_await call_in_child("", store, agreement_write_timeout);
     if (!stored && !stopped_) log_.say(Level::warning, "pooler", stored.error().what);
 }

@@ -87,7 +87,7 @@ class PoolerKeeper {
     std::map<NodeName, bool> may_have_taken_over_;  // of each passive node that was seen as a standby
     std::shared_ptr<PoolerPause> pause_;
     std::optional<BootTime> resume_after_;
-    bool stopped_ = false;
+    bool is_standby_ = false, stopped_ = false;
 };
 
 }  // namespace pgcm::node
