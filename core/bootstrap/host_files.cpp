@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/algorithm/string/replace.hpp>
+#include <set>
 
 #include "config/members.hpp"
 #include "config/values.hpp"
@@ -54,6 +55,20 @@ std::optional<std::string> find_own_file(const std::string& path, std::string co
     return found == candidates.end() ? std::nullopt : std::optional{*found};
 }
 
+// Many clusters have the same name. A file that lists no other host contradicts none.
+bool describes(const config::Config& present, const config::Config& cluster, const JoiningHost& host) {
+    const auto other_hosts = [&](const config::Config& config) {
+        std::set<std::string> hosts;
+        for (const auto& member : config.nodes)
+            if (member.name.str() != host.node) hosts.insert(node::configured_host(member));
+        hosts.erase(host.address);
+        return hosts;
+    };
+    const auto listed = other_hosts(present), members = other_hosts(cluster);
+    const auto is_member = [&](const std::string& address) { return members.contains(address); };
+    return present.cluster == cluster.cluster && (listed.empty() || std::ranges::any_of(listed, is_member));
+}
+
 }  // namespace
 
 Result<std::string> with_files_of_this_host(std::string toml, const config::Config& cluster, const JoiningHost& host) {
@@ -84,8 +99,8 @@ Result<std::string> with_files_of_this_host(std::string toml, const config::Conf
     return toml;
 }
 
-std::string with_hooks_of_this_host(std::string toml, const JoiningHost& host) {
-    if (!host.present) return toml;
+std::string with_hooks_of_this_host(std::string toml, const config::Config& cluster, const JoiningHost& host) {
+    if (!host.present || !describes(*host.present, cluster, host)) return toml;
 
     const auto& hooks = host.present->hooks;
     for (const auto& [key, hook] : {std::pair{"on_event", hooks.on_event}, {"before_promote", hooks.before_promote}}) {

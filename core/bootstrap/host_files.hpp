@@ -13,7 +13,8 @@ struct JoiningHost {
 // pgcm.toml, or the one that has this host's name or address in place of a member's. Error: usage; there is none.
 Result<std::string> with_files_of_this_host(std::string toml, const config::Config& cluster, const JoiningHost& host);
 
-// `toml` with the hooks and the watchdog that the host's own pgcm.toml sets. A hook may name the host that it fences.
-std::string with_hooks_of_this_host(std::string toml, const JoiningHost& host);
+// `toml` with the hooks and the watchdog that the host's own pgcm.toml sets, unless that is another cluster's. A hook
+// may name the host that it fences.
+std::string with_hooks_of_this_host(std::string toml, const config::Config& cluster, const JoiningHost& host);
 
 }  // namespace pgcm::bootstrap

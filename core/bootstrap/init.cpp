@@ -106,7 +106,9 @@ class Init {
                        [&] { return with_detail(claim_name_in_etcd(config_, server_, state_.system_identifier), ""); });
         steps.step("configuration", "write " + request_.config_file, [&]() -> StepResult {
             if (keeps_configuration_ && added_endpoints_.empty()) return "kept the existing file";
-            return steps.write_configuration(toml_);
+            const auto ready =
+                keeps_configuration_ ? Result<void>{} : steps.forget_other_system(state_.system_identifier);
+            return ready.and_then([&] { return steps.write_configuration(toml_); });
         });
         steps.step("invite", fmt::format("allow hosts to join for {}", invited_for), [&] { return invite(); });
         if (request_.source)

@@ -133,7 +133,11 @@ class Join {
         steps.step("passwords", "add the passwords to " + passfile_of(server_), [&] {
             return server::with_detail(store_passwords(server_, cluster_.invitation.passwords, hosts_of(config_)), "");
         });
-        steps.step("configuration", "write " + request_.config_file, [&] { return replace_configuration(); });
+        steps.step("configuration", "write " + request_.config_file, [&] {
+            return steps.forget_other_system(cluster_.invitation.system).and_then([&] {
+                return replace_configuration();
+            });
+        });
         steps.step("admin_key", "write " + node::admin_key_path(config_.state_dir), [&] {
             return server::with_detail(node::store_admin_key(config_.state_dir, cluster_.invitation.admin_key), "");
         });
@@ -393,7 +397,7 @@ class Join {
         const auto with_files = with_files_of_this_host(cluster_.toml, cluster_.config, host);
         if (!with_files) return fail(with_files.error());
 
-        toml_ = for_this_host(with_hooks_of_this_host(*with_files, host), name_, server_);
+        toml_ = for_this_host(with_hooks_of_this_host(*with_files, cluster_.config, host), name_, server_);
         const auto set = [&](std::string_view section, std::string_view key, const std::string& value) {
             toml_ = config::with_value(toml_, section, key, value.empty() ? "" : config::toml_readable(value));
         };
@@ -425,6 +429,7 @@ class Join {
                                 backup_name(server_.data_dir));
         if (is_standby_)
             text += "\nIf it has transactions that the primary lacks, it is rewound or cloned, and they are lost.";
+        if (config_.hooks != cluster_.config.hooks) text += "\nIt keeps its own hooks in " + request_.config_file + ".";
         return text;
     }
 

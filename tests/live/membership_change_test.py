@@ -1,5 +1,9 @@
 #!/usr/bin/python3
 """Membership changes that switch sync.strict on a default cluster, killed half-way and run again."""
+import json
+import os
+import shutil
+import signal
 import subprocess
 
 from local_cluster import LocalCluster
@@ -45,6 +49,34 @@ class MembershipChange(Scenario):
             cluster.lose_host(cluster["p2"])
             writer.wait_rows(5)
         self.assertEqual(writer.lost(primary), [])
+
+
+class ReusedHosts(Scenario):
+    def make_cluster(self):
+        return LocalCluster().set_up(2)
+
+    def test_a_new_cluster_on_the_hosts_of_a_former_one_fails_over(self):
+        cluster, first, second = self.cluster, self.cluster["p1"], self.cluster["p2"]
+        cluster.healthy()
+        for node in cluster:
+            until("its state", lambda: json.loads((node.state / "state.json").read_text())["system_identifier"])
+        cluster.end_agents()
+        for node in (second, first):
+            os.kill(node.postmaster(), signal.SIGINT)
+            until("the server stops", lambda: not node.postmaster())
+            shutil.rmtree(node.data)
+            node.toml.unlink()
+
+        line = cluster.init(first)
+        cluster.start_agents(first)
+        cluster.join(second, line).expect(0)
+        cluster.start_agents(second)
+        self.assertIs(cluster.healthy(), first)
+        cluster.lose_host(first)
+        self.assertIs(cluster.wait_primary(first), second)
+        until("it gets the clients", lambda: second.get("/primary")[0] == 200)
+        cluster.start_agents(first)
+        self.assertIs(cluster.healthy(), second)
 
 
 class SiteSetUp(Scenario):

@@ -56,16 +56,32 @@ TEST_F(HostFiles, come_from_the_present_configuration_or_are_missed) {
 
 TEST_F(HostFiles, the_hosts_own_hooks_stay) {
     const auto theirs = toml_with("a.pem") + "[hooks]\nbefore_promote = '/bin/fence db-two'\non_event = 'notify'\n";
-    EXPECT_EQ(with_hooks_of_this_host(theirs, host), theirs);
+    const auto cluster = config::parse(theirs, "theirs").value();
+    EXPECT_EQ(with_hooks_of_this_host(theirs, cluster, host), theirs);
 
     const auto* own =
         "[hooks]\nbefore_promote = ['/bin/fence', 'db-one']\ntimeout = '1m'\n[lease]\nwatchdog = '/dev/w'";
     host.present = config::parse(toml_with("a.pem") + own, "present").value();
-    const auto joined = config::parse(with_hooks_of_this_host(theirs, host), "ours").value();
+    const auto joined = config::parse(with_hooks_of_this_host(theirs, cluster, host), "ours").value();
     EXPECT_EQ(joined.hooks.before_promote, host.present->hooks.before_promote);
     EXPECT_EQ(joined.hooks.on_event.shell, "notify");
     EXPECT_EQ(joined.hooks.timeout, 60s);
     EXPECT_EQ(joined.lease.watchdog, "/dev/w");
+}
+
+TEST_F(HostFiles, the_hooks_of_a_former_cluster_go) {
+    const auto theirs = toml_with("a.pem");
+    const auto keeps_hook = [&](const std::string& cluster, const std::string& node, const std::string& address) {
+        const auto own = fmt::format(
+            "[cluster]\nname = '{}'\n[[node]]\nname = '{}'\nconninfo = 'host={}'\n[hooks]\nbefore_promote = 'fence'\n",
+            cluster, node, address);
+        host.present = config::parse(own, "present").value();
+        return with_hooks_of_this_host(theirs, config::parse(theirs, "theirs").value(), host) != theirs;
+    };
+    EXPECT_TRUE(keeps_hook("main", "db-one", "10.0.0.1"));
+    EXPECT_TRUE(keeps_hook("main", "db-two", "10.0.0.2")) << "an import of this host's file alone";
+    EXPECT_FALSE(keeps_hook("main", "db-one", "10.0.1.1"));
+    EXPECT_FALSE(keeps_hook("other", "db-one", "10.0.0.1"));
 }
 
 TEST(SocketDirectory, is_relative_to_the_data_directory) {
