@@ -150,10 +150,15 @@ class Conversion {
         if (start_timeout)
             draft_.set_text("on_crash", start_timeout == 0 ? "failover" : "restart", "primary_start_timeout");
         constexpr std::int64_t default_lag = 1 << 20;  // Patroni's; pgcm's is no limit
-        const auto lag = amount("maximum_lag_on_failover").value_or(default_lag);
-        // The lag includes WAL that no commit has waited for, so a limit would refuse a failover that loses nothing.
-        if (is_strict_) return;
-        draft_.set_text("max_lag", print_size(static_cast<std::uint64_t>(lag)), "maximum_lag_on_failover");
+        const auto lag = amount("maximum_lag_on_failover");
+        // The lag includes WAL that no commit has waited for.
+        if (!is_strict_)
+            draft_.set_text("max_lag", print_size(static_cast<std::uint64_t>(lag.value_or(default_lag))),
+                            "maximum_lag_on_failover");
+        else if (lag)
+            draft_.warn(
+                "maximum_lag_on_failover is left out, because it would refuse a failover that loses nothing; "
+                "to limit the lag for /readiness, add ?lag= to the check");
     }
 
     void convert_lease() {

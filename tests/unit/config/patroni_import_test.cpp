@@ -183,6 +183,8 @@ TEST(PatroniImport, converts_the_synchronous_modes) {
     EXPECT_TRUE(strict.sync_strict);
     EXPECT_EQ(strict.sync_mode, SyncMode::priority);
     EXPECT_FALSE(strict.max_lag_bytes) << "it would refuse a failover that loses nothing";
+    EXPECT_TRUE(with("synchronous_mode: on\nsynchronous_mode_strict: on\nmaximum_lag_on_failover: 5000")
+                    .warns("maximum_lag_on_failover is left out"));
 
     const auto quorum = with("synchronous_mode: quorum\nsynchronous_node_count: 5");
     EXPECT_FALSE(quorum.config.policy.sync_strict);
