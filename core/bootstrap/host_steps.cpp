@@ -13,7 +13,6 @@
 #include "config/values.hpp"
 #include "model/instance_hint.hpp"
 #include "node/admission.hpp"
-#include "node/state_store.hpp"
 #include "os/blocking.hpp"
 #include "os/effective_user.hpp"
 #include "os/watch_unit.hpp"
@@ -196,16 +195,6 @@ StepResult HostSteps::write_configuration(const std::string& toml) const {
     // A node that was removed has a stored membership that lacks it.
     if (done) done = remove_file(config::members_path(state_dir_));
     return server::with_detail(done, "");
-}
-
-Result<void> HostSteps::forget_other_system(const std::string& system_identifier) const {
-    const auto remembered = node::load_state(state_dir_, "").state.system_identifier;
-    if (!remembered || std::to_string(*remembered) == system_identifier) return {};
-
-    // The last one is what an interrupted run goes by.
-    for (const auto* name : {"/settings.version", "/lease.json", "/state.json"})
-        if (auto removed = remove_file(state_dir_ + name); !removed) return removed;
-    return {};
 }
 
 void HostSteps::start_agent(bool reload) {

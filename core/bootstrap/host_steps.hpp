@@ -28,8 +28,6 @@ class HostSteps {
     // Also reloads a running server.
     StepResult write_hba_block(const node::HbaBlock& block) const;
     StepResult write_configuration(const std::string& toml) const;
-    // An agent does nothing while it remembers another system identifier than that of its server.
-    Result<void> forget_other_system(const std::string& system_identifier) const;
 
   private:
     Result<void> create_state_dir() const;

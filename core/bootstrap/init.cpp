@@ -3,6 +3,7 @@
 
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/etcd_access.hpp"
+#include "bootstrap/former_cluster.hpp"
 #include "bootstrap/host_server.hpp"
 #include "bootstrap/host_settings.hpp"
 #include "bootstrap/host_steps.hpp"
@@ -65,6 +66,7 @@ class Init {
         if (ready) ready = server_.runs ? check_server() : plan_configuration();
         if (ready) ready = check_etcd();
         if (ready) ready = complete_etcd_endpoints();
+        if (ready && has_former_state()) ready = check_former_agent_has_ended(config_.state_dir, request_.instance);
         if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
         if (!ready) return fail(ready.error());
 
@@ -78,9 +80,12 @@ class Init {
     }
 
   private:
+    bool has_former_state() const { return !keeps_configuration_ && has_agent_state(config_.state_dir); }
+
     void run_steps() {
         using server::with_detail;
         auto& steps = *steps_;
+        if (has_former_state()) set_former_state_aside(steps, config_.state_dir);
         if (is_mount_point(server_.data_dir))
             steps.step("mount_point", "prepare the mount point " + server_.data_dir,
                        [&] { return prepare_mount_point(server_); });
@@ -106,9 +111,7 @@ class Init {
                        [&] { return with_detail(claim_name_in_etcd(config_, server_, state_.system_identifier), ""); });
         steps.step("configuration", "write " + request_.config_file, [&]() -> StepResult {
             if (keeps_configuration_ && added_endpoints_.empty()) return "kept the existing file";
-            const auto ready =
-                keeps_configuration_ ? Result<void>{} : steps.forget_other_system(state_.system_identifier);
-            return ready.and_then([&] { return steps.write_configuration(toml_); });
+            return steps.write_configuration(toml_);
         });
         steps.step("invite", fmt::format("allow hosts to join for {}", invited_for), [&] { return invite(); });
         if (request_.source)

@@ -9,6 +9,7 @@
 #include "bootstrap/addresses.hpp"
 #include "bootstrap/debian_units.hpp"
 #include "bootstrap/etcd_access.hpp"
+#include "bootstrap/former_cluster.hpp"
 #include "bootstrap/host_files.hpp"
 #include "bootstrap/host_server.hpp"
 #include "bootstrap/host_settings.hpp"
@@ -75,6 +76,7 @@ class Join {
             ready = server::refuse_if_shared({server_.data_dir, server_.bin_dir, "", config_.state_dir});
         if (ready && !request_.instance.empty()) ready = others_.check_ports_are_free(config_, address_);
         if (ready) ready = check_etcd_for_join(config_, server_);
+        if (ready && has_former_state()) ready = check_former_agent_has_ended(config_.state_dir, request_.instance);
         if (ready && request_.agree && !request_.dry_run) ready = request_.agree(plan());
         if (!ready) return fail(ready.error());
 
@@ -103,8 +105,15 @@ class Join {
         return output::guarantee_of(joined->policy, std::stoi("0" + server_.version));
     }
 
+    // A restored cluster has the system identifier of its original, so that alone does not tell.
+    bool has_former_state() const {
+        return listed_node() == nullptr ? has_agent_state(config_.state_dir)
+                                        : remembers_other_system(config_.state_dir, cluster_.invitation.system);
+    }
+
     void prepare_host() {
         auto& steps = *steps_;
+        if (has_former_state()) set_former_state_aside(steps, config_.state_dir);
         steps.step("admission", "add this host to pg_hba.conf on the members", [&]() -> StepResult {
             auto block = request_admission(cluster_, server_, config_);
             if (!block) return fail(block.error());
@@ -133,11 +142,7 @@ class Join {
         steps.step("passwords", "add the passwords to " + passfile_of(server_), [&] {
             return server::with_detail(store_passwords(server_, cluster_.invitation.passwords, hosts_of(config_)), "");
         });
-        steps.step("configuration", "write " + request_.config_file, [&] {
-            return steps.forget_other_system(cluster_.invitation.system).and_then([&] {
-                return replace_configuration();
-            });
-        });
+        steps.step("configuration", "write " + request_.config_file, [&] { return replace_configuration(); });
         steps.step("admin_key", "write " + node::admin_key_path(config_.state_dir), [&] {
             return server::with_detail(node::store_admin_key(config_.state_dir, cluster_.invitation.admin_key), "");
         });

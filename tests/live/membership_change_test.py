@@ -60,18 +60,25 @@ class ReusedHosts(Scenario):
         cluster.healthy()
         for node in cluster:
             until("its state", lambda: json.loads((node.state / "state.json").read_text())["system_identifier"])
+        first.toml.rename(first.dir / "former.toml")
+        refused = cluster.pgcm(first, "init", "--yes", *first.options).expect(5)
+        self.assertIn("agent of a former cluster is still running", refused.err)
+
         cluster.end_agents()
+        second.toml.unlink()
         for node in (second, first):
             os.kill(node.postmaster(), signal.SIGINT)
             until("the server stops", lambda: not node.postmaster())
             shutil.rmtree(node.data)
-            node.toml.unlink()
+            (node.state / "rotation.json").write_text("of the former cluster")
 
         line = cluster.init(first)
         cluster.start_agents(first)
         cluster.join(second, line).expect(0)
         cluster.start_agents(second)
         self.assertIs(cluster.healthy(), first)
+        for node in cluster:
+            self.assertEqual([path.name for path in node.state.glob("rotation*")], ["rotation.json.before-pgcm"])
         cluster.lose_host(first)
         self.assertIs(cluster.wait_primary(first), second)
         until("it gets the clients", lambda: second.get("/primary")[0] == 200)

@@ -126,9 +126,11 @@ class Failovers(Hosts):
         self.pgcm(self.cluster["p1"], "backup", "now").expect(0)
         for node in self.cluster:
             node.shell("systemctl disable --now pgcm-watch && pg_dropcluster --stop 15 main && "
-                       "rm -r /etc/pgcm/pgcm.toml /var/lib/pgcm /var/lib/postgresql/.pgpass").expect(0)
+                       "rm -r /etc/pgcm/pgcm.toml /var/lib/postgresql/.pgpass").expect(0)
 
         first, *others = self.cluster
+        for node in (first, others[0]):  # the last one remembers the former cluster, with the same system identifier
+            node.shell("rm -r /var/lib/pgcm").expect(0)
         line = self.pgcm(first, "init", "--yes", "--restore", "--repository", "/srv/backup", "--to", target)
         for node in others:
             node.shell(line.expect(0).out, seconds=180).expect(0)
