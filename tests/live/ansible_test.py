@@ -211,9 +211,11 @@ class Role(Hosts):
                 self.assertIn(message, errors)
         self.cluster.set_variables("", "host_vars/p3.yml")
 
+        self.sh(self.p2, f"pg_createcluster --start {self.cluster.version} main")
+        self.play_without_effect(CHECK)  # the empty server that Debian's package starts is no obstacle
         self.sql(self.p2, "CREATE DATABASE shop")
         self.assertIn("p2 runs a primary", self.play_without_effect(APPLY, FAILED).errors())
-        self.sql(self.p2, "DROP DATABASE shop")
+        self.sh(self.p2, f"pg_dropcluster --stop {self.cluster.version} main")
 
         checked = self.play_without_effect(CHECK)
         self.assertEqual(checked.changed(), ["p1", "p2", "p3"])
