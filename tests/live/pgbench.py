@@ -71,6 +71,6 @@ class Pgbench:
 
     def assert_unharmed(self, test):
         """No client saw an error, and the primary has every acknowledged row."""
-        test.assertEqual((self.program.returncode, self.errors), (0, ""))
+        test.assertEqual((self.program.returncode, self.errors), (0, ""), self.errors)
         test.assertGreater(len(self.acknowledged), 50)
         test.assertEqual(self.lost(self.cluster.primary()), set())

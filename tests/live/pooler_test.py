@@ -50,6 +50,24 @@ class Planned(PooledCluster):
         self.assertEqual(self.servers(), before)
         self.assertEqual(self.pgcm("status", "--wait", "--timeout", "30s").json["alerts"], [])
 
+    def test_pause_cuts_off_no_login_to_the_server(self):
+        primary = self.cluster.primary()
+        primary.sql("CREATE DATABASE shop", 20)
+        with Session({**self.pooler.client, "dbname": "shop"}) as client, Session(primary.superuser) as blocker:
+            client.run("SELECT 1")
+            primary.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE datname = 'shop'", 20)
+            blocker.run("BEGIN; ALTER DATABASE shop RENAME TO locked")
+            for setting in ("server_connect_timeout = 60", "min_pool_size = 1"):  # until the next RELOAD
+                self.pooler.console(f"SET {setting}")
+            until("a login waits", lambda: primary.sql("SELECT FROM pg_locks WHERE NOT granted"))
+
+            command = self.begin("switchover", "--yes")
+            until("the pause begins", lambda: self.pooler.route()["disabled"] or command.poll() is not None)
+            blocker.close()
+            self.assertEqual(command.wait(120), 0)
+            self.assertEqual(client.run("SELECT host(inet_server_addr())"), [(self.cluster.primary().host,)])
+        self.assertIsNot(self.cluster.primary(), primary)
+
     def test_session_pooling_is_explained(self):
         self.pooler.console("SET pool_mode = session")
         self.addCleanup(self.pooler.console, "SET pool_mode = transaction")

@@ -216,6 +216,12 @@ PoolerConsole::Task<void> PoolerConsole::finish_killing() {
     co_return co_await order(fmt::format("ENABLE {}", kill_marker_database));
 }
 
+PoolerConsole::Task<bool> PoolerConsole::is_logging_in() {
+    auto pools = co_await run("SHOW POOLS");
+    if (!pools) co_return fail(pools.error());
+    co_return std::ranges::any_of(*pools, [](auto& pool) { return pool["sv_login"] != "0"; });
+}
+
 PoolerConsole::Task<void> PoolerConsole::mark_paused() {
     return order(fmt::format("DISABLE {}", route_database));
 }

@@ -65,6 +65,8 @@ class PoolerConsole {
     // After the agent that did so has died. Resumes all databases on the route.
     Task<void> finish_killing();
 
+    // Whether one of its connections to a server is still logging in.
+    Task<bool> is_logging_in();
     Task<void> mark_paused();
     // Waits until no server connection is in use. Error: timeout; the pooler then stays paused.
     Task<void> pause(milliseconds timeout);

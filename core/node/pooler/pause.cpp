@@ -17,6 +17,7 @@ namespace {
 
 constexpr milliseconds pause_heartbeat_interval = 200ms;
 constexpr milliseconds route_poll_interval = 50ms;
+constexpr milliseconds login_poll_interval = 10ms;
 
 // The loss of a passive site must not block the planned work of the active one.
 asio::awaitable<bool> can_do_without(PoolerConsole& console, const config::Config& config) {
@@ -31,6 +32,17 @@ asio::awaitable<Result<PoolerState>> usable_state(PoolerConsole& console, const 
     if (const auto complete = check_pooler_files(*state, console.pooler(), config); !complete)
         co_return fail(complete.error());
     co_return state;
+}
+
+// PAUSE makes a login in progress fail, for which the pool refuses clients after the pause (FACTS.md 49). Nobody is
+// held meanwhile. An error of the console is left to the PAUSE.
+asio::awaitable<void> wait_for_server_logins(PoolerConsole& console, milliseconds timeout) {
+    const SystemClock clock;
+    for (const auto deadline = clock.now() + timeout; clock.now() < deadline;) {
+        const auto is_logging_in = co_await console.is_logging_in();
+        if (!is_logging_in.value_or(false)) co_return;
+        co_await server::pause_for(login_poll_interval);
+    }
 }
 
 asio::awaitable<Error> drain_failure(PoolerConsole& console, milliseconds timeout) {
@@ -118,6 +130,7 @@ asio::awaitable<void> PoolerPause::drain(std::shared_ptr<Member> member, millise
     if (outcome) outcome = co_await console.mark_paused();
     if (!outcome) co_return;
 
+    co_await wait_for_server_logins(console, timeout);
     is_paused = true;
     outcome = co_await console.pause(timeout);
     if (outcome) co_return;
