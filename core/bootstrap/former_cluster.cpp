@@ -1,5 +1,6 @@
 #include "bootstrap/former_cluster.hpp"
 
+#include <array>
 #include <thread>
 
 #include "bootstrap/mounted_directory.hpp"

@@ -9,6 +9,7 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include "node/child_call.hpp"
+#include "node/disk_writer.hpp"
 #include "node/pooler/checks.hpp"
 #include "os/files.hpp"
 
