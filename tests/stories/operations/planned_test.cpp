@@ -82,9 +82,9 @@ TEST_F(PlannedWork, BeginsNoStepThatWasCancelledSinceItReadTheRecord) {
 }
 
 TEST_F(PlannedWork, OverwritesNothingThatAnotherWorkerHasStored) {
-    const std::vector<std::function<void()>> changes{[this] { stored->id = "other"; },
-                                                     [this] { stored->state = OperationState::failed; },
-                                                     [this] { stored->steps[0].state = StepState::done; }};
+    const std::vector<std::function<void()>> changes{
+        [this] { stored->id = "other"; }, [this] { stored->state = OperationState::failed; },
+        [this] { stored->steps[0].state = StepState::failed; }, [this] { stored->steps[0].state = StepState::done; }};
     for (const auto& change : changes) {
         stored = planned;
         on["first"] = change;

@@ -126,6 +126,15 @@ TEST_F(SiteSwitch, LeavesABlockedWayBackAtTheSecondCancellation) {
     EXPECT_EQ(stored.value().steps.back().state, StepState::skipped);
 }
 
+TEST_F(SiteSwitch, KeepsASecondCancellationThatArrivesDuringTheFirstStepBack) {
+    failing = {"-d"};
+    EXPECT_EQ(work(1), "+d");
+    cancel();
+    on["-d"] = [this] { cancel(); };
+    EXPECT_EQ(work(), "-d");
+    EXPECT_EQ(outcome(), "failed: it has ended with votes in both sites: it was cancelled twice");
+}
+
 TEST_F(SiteSwitch, IsCompletedAfterTheSwitchoverInSpiteOfAFailureAndACancellation) {
     failing = {"+f"};
     EXPECT_EQ(work(7), "+d-c+e>d-b+f+f");

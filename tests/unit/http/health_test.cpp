@@ -153,6 +153,11 @@ TEST(Health, a_server_with_the_data_of_another_cluster_gets_no_clients) {
     for (auto [seen, path] : {std::pair{sample(), "/primary"}, {standby_sample(), "/replica"}}) {
         seen.known_system = seen.view.nodes[0].system_identifier;
         ASSERT_EQ(check(path, seen), 200);
+        auto others_unknown = seen;
+        for (auto& node : others_unknown.view.nodes)
+            if (node.node != seen.view.local) node.system_identifier.reset();
+        EXPECT_EQ(check(path, others_unknown), 200);
+
         for (auto& node : seen.view.nodes)
             if (node.node == seen.view.local) node.system_identifier = 1;
         EXPECT_EQ(check(path, seen), 503);
