@@ -12,6 +12,7 @@
 #include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/data_directory.hpp"
 #include "server/data_directory/structure.hpp"
+#include "server/data_directory/used_places.hpp"
 #include "server/operation_files.hpp"
 
 namespace pgcm::agent {

@@ -46,7 +46,7 @@ SideCopy side_copy_of(const config::Config& config, const std::string& name) {
 }
 
 Result<std::vector<std::string>> kept_copies(const config::Config& config) {
-    return server::side_copy_names(node::server_files(config), std::string{server::kept_copy_prefix});
+    return server::kept_copy_names(node::server_files(config));
 }
 
 Result<std::vector<std::string>> finished_copies(const config::Config& config) {
@@ -92,7 +92,7 @@ Result<void> RestoreHost::swap() const {
 // A copy that was swapped in may have commits, and is kept like the others.
 Result<void> RestoreHost::swap_back() const {
     const auto files = node::server_files(config_);
-    const auto given_up = record_.outgoing + "-abandoned";
+    const auto given_up = record_.outgoing + std::string{server::abandoned_suffix};
     const bool is_going_back = side_copy_of(config_, given_up).exists();
     const bool has_begun = outgoing().exists() || (!incoming().exists() && record_.timeline.value > 0);
     if (!has_begun && !is_going_back) return {};

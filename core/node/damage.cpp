@@ -6,6 +6,7 @@
 #include "node/local_node.hpp"
 #include "os/files.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/used_places.hpp"
 
 namespace pgcm::node {
 namespace {

@@ -34,21 +34,15 @@ void replace_directory(std::string& line, const std::string& old_path, const std
 }
 
 // What the server or pgcm has made in a data directory. In a folder of the site, that can only be logs.
+// --finish deletes it without a warning, so a name that merely resembles one of theirs does not count.
 bool is_generated(const TreeEntry& entry) {
     const auto name = base_name(entry.path);
     const bool is_server_log = name.starts_with("postgresql") && (name.ends_with(".log") || name.ends_with(".csv"));
     if (is_server_log || name == "lost+found") return true;
     if (entry.below != "/" + name) return false;
 
-    constexpr auto names = std::to_array<std::string_view>(
-        {"PG_VERSION", "postgresql.auto.conf", "current_logfiles", "log", "pg_log", "core"});
-    constexpr auto beginnings = std::to_array<std::string_view>(
-        {"postmaster.", "backup_label", "backup_manifest", "tablespace_map", "pgsql_tmp", "pgcm", ".s.PGSQL."});
-    constexpr auto endings = std::to_array<std::string_view>({".signal", ".log"});
-    if (server::is_configuration(name)) return name == "postgresql.auto.conf";
-    return server::is_postgres_directory(name) || std::ranges::count(names, name) > 0 ||
-           std::ranges::any_of(beginnings, [&](auto beginning) { return name.starts_with(beginning); }) ||
-           std::ranges::any_of(endings, [&](auto ending) { return name.ends_with(ending); });
+    return server::is_postgres_directory(name) || server::is_postgres_file(name) || name == "log" || name == "pg_log" ||
+           name == "pgcm.found-empty" || name.starts_with(".s.PGSQL.") || name.ends_with(".log");
 }
 
 // Whether an entry of a data directory may be the site's configuration, rather than data.
@@ -57,6 +51,8 @@ bool may_be_site_file(const TreeEntry& entry) {
     const auto name = base_name(entry.path);
     // A link to the logs is kept as one; only links that are not followed have this kind.
     if (is_generated(entry)) return (name == "log" || name == "pg_log") && entry.facts.kind == FileKind::other;
+    // As a promote_trigger_file, it would promote the standbys that copy it.
+    if (entry.below == "/" + name && name.ends_with(".signal")) return false;
     if (entry.facts.kind == FileKind::directory)
         return !is_mount_point(entry.path) && !exists(entry.path + "/PG_VERSION").value_or(false);
     return entry.facts.size <= largest_configuration || server::is_configuration(entry.path);
@@ -220,9 +216,11 @@ std::string with_new_paths(const std::string& text, const Copy& from, const Copy
 
 Result<void> copy_site_files(const std::string& source, const std::string& target) {
     const auto is_wanted = [](const TreeEntry& entry) {
-        // A clone keeps the configuration, the links, and what the server's user cannot write.
+        // A clone keeps the configuration at the top and in conf.d, the links, and what its user cannot write.
+        const auto name = base_name(entry.path);
+        const bool is_in_saved_place = entry.below == "/" + name || entry.below == "/conf.d/" + name;
         const bool is_kept_anyway =
-            server::is_configuration(base_name(entry.path)) || refusal(entry.path, to_read | to_write);
+            (is_in_saved_place && server::is_configuration(name)) || refusal(entry.path, to_read | to_write);
         return entry.below.empty() || (may_be_site_file(entry) && !is_kept_anyway);
     };
     const auto copy = [&](const TreeEntry& entry) -> Result<void> {

@@ -4,6 +4,7 @@
 
 #include "failover/promises.hpp"
 #include "node/state_store.hpp"
+#include "os/files.hpp"
 #include "server/data_directory/structure.hpp"
 #include "upgrade/background_pause.hpp"
 #include "upgrade/carry_over.hpp"
@@ -79,7 +80,19 @@ class CoordinatorTasks final : public PrimaryTasks {
         return std::max(failover::highest_term(cluster_.view(), state, config().policy), lease_term);
     }
 
+    // A shutdown gives up on a failing archiver, and the new version never archives the old one's WAL. pg_upgrade
+    // starts the old copy without an archiver, so later files prove nothing.
+    Result<void> note_unarchived_wal() {
+        if (record_.has_unarchived_wal.has_value()) return {};
+        return names_in(record_.old_copy.paths.data_dir + "/pg_wal/archive_status").and_then([&](const Paths& names) {
+            const auto is_waiting = [](const std::string& name) { return name.ends_with(".ready"); };
+            record_.has_unarchived_wal = std::ranges::any_of(names, is_waiting);
+            return host_.save();
+        });
+    }
+
     Result<void> upgrade_data() override {
+        if (auto noted = note_unarchived_wal(); !noted) return noted;
         // An interrupted pg_upgrade leaves a half-filled directory, and perhaps a server of either version.
         if (is_repeated_) {
             if (const auto fresh = create_new_copy(); !fresh) return fail(fresh.error());

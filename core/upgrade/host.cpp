@@ -162,7 +162,7 @@ Result<void> UpgradeHost::empty_old_copy() const {
     const auto& other = record_.new_copy.paths;
     auto in_use =
         server::places_in_use({other.data_dir, other.bin_dir, other.config_file, config_.state_dir + "/server"});
-    std::ranges::copy(server::foreign_directories_in_wal(data_dir + "/pg_wal"), std::back_inserter(in_use));
+    std::ranges::copy(server::foreign_entries_in_wal(data_dir + "/pg_wal"), std::back_inserter(in_use));
 
     auto trees = tablespace_directories(data_dir, record_.old_copy.version);
     for (const auto& name : names_in(data_dir).value_or(Paths{}))
@@ -234,9 +234,14 @@ Result<std::string> UpgradeHost::remove_unused_copy() const {
         return fail(ErrorCode::refused, "a server runs in " + unused().paths.data_dir, "stop it, or correct pgcm.toml");
     return remove_files_of(unused()).map([this](const Paths& kept) {
         if (kept.empty()) return unused().paths.data_dir;
-        return fmt::format("{}, except {}: in use or mounted, so do not delete that directory", unused().paths.data_dir,
-                           fmt::join(kept, ", "));
+        return fmt::format("{}, except {}: {}in use, mounted or not part of it, so do not delete that directory",
+                           unused().paths.data_dir, fmt::join(kept, ", "),
+                           has_unarchived_wal(unused()) ? "not archived, " : "");
     });
+}
+
+bool UpgradeHost::has_unarchived_wal(const Copy& copy) const {
+    return &copy == &record_.old_copy && record_.has_unarchived_wal.value_or(false);
 }
 
 Result<void> UpgradeHost::remove(const Copy& copy) const {
@@ -253,12 +258,14 @@ Result<Paths> UpgradeHost::remove_files_of(const Copy& copy) const {
     auto in_use = server::places_in_use({live.data_dir, live.bin_dir, live.config_file, config_.state_dir + "/server"});
     in_use.push_back(config_.path);
     if (is_mount_point(data_dir)) in_use.push_back(data_dir + "/lost+found");
+    if (has_unarchived_wal(copy)) in_use.push_back(data_dir + "/pg_wal");
+    std::ranges::copy(server::kept_copies_inside(data_dir), std::back_inserter(in_use));
     std::ranges::copy(server::foreign_data_in(data_dir, copy.version), std::back_inserter(in_use));
 
     auto trees = tablespace_directories(data_dir, copy.version);
     std::ranges::copy(tablespace_directories(record_.old_copy.paths.data_dir, copy.version), std::back_inserter(trees));
     if (const auto wal = outside_wal_of(copy); !wal.empty()) {
-        std::ranges::copy(server::foreign_directories_in_wal(wal), std::back_inserter(in_use));
+        std::ranges::copy(server::foreign_entries_in_wal(wal), std::back_inserter(in_use));
         trees.push_back(wal);
     }
     if (!copy.wal_dir.empty()) trees.push_back(copy.wal_dir);  // a clone has its WAL in a folder of that

@@ -48,6 +48,7 @@ class UpgradeHost final : public operation::WorkerHost {
     Result<void> close_record() override;
     // Returns what it had to keep.
     Result<Paths> remove_files_of(const Copy& copy) const;
+    bool has_unarchived_wal(const Copy& copy) const;
     Result<void> empty_old_copy() const;
     bool has_one_copy() const { return record_.old_copy.paths.data_dir == record_.new_copy.paths.data_dir; }
 

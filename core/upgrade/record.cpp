@@ -82,6 +82,7 @@ Result<std::optional<UpgradeRecord>> load_record(const std::string& state_dir) t
                          document.at("superuser")};
     read_methods(document, record);
     record.is_old_copy_spent = document.value("old_copy_spent", false);
+    if (document.contains("unarchived_wal")) record.has_unarchived_wal = document.at("unarchived_wal").get<bool>();
     return record;
 } catch (const std::exception& error) {
     return fail("could not parse " + server::upgrade_record_path(state_dir) + ": " + error.what());
@@ -109,6 +110,7 @@ Result<void> store_record(const std::string& state_dir, const UpgradeRecord& rec
                   {"superuser", record.superuser}};
     write_methods(document, record);
     if (record.is_old_copy_spent) document["old_copy_spent"] = true;
+    if (record.has_unarchived_wal) document["unarchived_wal"] = *record.has_unarchived_wal;
     return write_file(server::upgrade_record_path(state_dir),
                       document.dump(2, ' ', true, json::error_handler_t::replace) + "\n");
 }

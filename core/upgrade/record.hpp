@@ -56,6 +56,8 @@ struct UpgradeRecord : operation::HostRecord {
     NodeName keeper{};
     // The old copy shares its files with a new one that may have changed them, so it must never start.
     bool is_old_copy_spent = false;
+    // Of the upgraded primary's old copy after its last shutdown; known from the step pg_upgrade on.
+    std::optional<bool> has_unarchived_wal{};
 
     FileTransfer method_of(const NodeName& node) const;
 };

@@ -366,7 +366,11 @@ class Layouts(BackedUp):
         for words, notes in ((["--to", later], everything[:-1]), (["--to", before], early), (["--undo"], everything)):
             self.pgcm(self.primary, "restore", "--yes", *words).expect(0)
             self.assertEqual(self.notes_on(self.settle()), notes, words)
+        kept = min(self.primary.dir.glob("data.pgcm-before-*"))
+        own_archive = kept.with_name(f"{kept.name}.tar.gz")
+        own_archive.touch()
         self.pgcm(self.primary, "restore", "--yes", "--finish").expect(0)
+        self.assertEqual(list(self.primary.dir.glob("data.pgcm-before-*")), [own_archive])
         self.assertEqual([path.name[:3] for path in (self.cluster.dir / "fast").iterdir()], ["PG_"])
         self.assertEqual(self.notes_on(self.primary), everything)
 

@@ -48,6 +48,8 @@ class OwnFiles(WithLogs):
         file = self.cluster.file
         file(node.data / "server.key", f"key of {node.name}", 0o400)
         file(node.data / "notes.txt", f"notes of {node.name}", 0o444)
+        file(node.data / "postmaster.log", f"log of {node.name}")
+        file(node.data / "backup_labels.txt", f"labels of {node.name}", 0o444)
         os.chown(file(node.data / "root.crt", f"root's file on {node.name}", 0o644), 0, 0)
         (node.data / "base/1/PG_VERSION").chmod(0o400)
         (node.data / "pg_hba.conf.link").symlink_to(file(node.dir / "elsewhere", node.name))
@@ -61,6 +63,8 @@ class OwnFiles(WithLogs):
         self.assert_own_logs(node, "var/logs")
         self.assertEqual([(node.data / name).read_text() for name in ("server.key", "notes.txt", "root.crt", "tls/a")],
                          [f"key of {node.name}", f"notes of {node.name}", f"root's file on {node.name}", node.name])
+        self.assertEqual([(node.data / name).read_text() for name in ("postmaster.log", "backup_labels.txt")],
+                         [f"log of {node.name}", f"labels of {node.name}"])
         self.assertEqual([mode_of(node.data / name) for name in ("server.key", "notes.txt", "tls")],
                          [0o400, 0o444, 0o500])
         self.assertEqual((node.data / "postgresql.conf").readlink(), node.dir / "postgresql.conf")
@@ -205,6 +209,21 @@ class MountPoint(WithLogs):
             self.assert_no_copies(node)
         findings = [finding["code"] for finding in self.findings(first)]
         self.assertNotIn("clone_hindered", findings)
+
+    def test_a_kept_copy_outlives_a_rejoin(self):
+        first = self.found(self.mounted_node())
+        self.complete()
+        kept = self.cluster.file(first.data / "pgsql_tmp.pgcm-suspect/base/1", "may be the only sound copy")
+        self.diverge(first)
+        self.fail_over(first)
+        self.assertTrue(kept.exists())
+
+        self.cluster.end_agents(first)
+        self.cluster.configure({"rejoin.in_place": "true"}, [first])
+        refused = self.cluster.pgcm(first, "demote", "--yes", "--method", "basebackup", seconds=180).expect(5)
+        self.assertIn("would delete the kept copy", refused.err)
+        self.assertTrue(kept.exists())
+        self.assertEqual(first.role(), "standby")
 
     def test_an_interrupted_swap_is_finished(self):
         first = self.found()

@@ -41,11 +41,13 @@ class Upgrade(UpgradeScenario):
         included = self.cluster.file(old / "shared/more.conf", "work_mem = 7MB\n")
         (node.data / "more.conf").symlink_to(included)
         stopped_server = self.cluster.file(old / "other/global/pg_control", "another server")
+        suspect = self.cluster.file(old / "pgsql_tmp.pgcm-suspect/base/1", "may be the only sound copy")
 
         finished = self.upgrade("--finish").expect(0)
         self.assert_table_is_whole(node)
-        self.assertTrue(archived.exists() and included.exists() and stopped_server.exists())
-        self.assertEqual(sorted(path.name for path in old.iterdir()), ["archive", "other", "shared", "space"])
+        self.assertTrue(archived.exists() and included.exists() and stopped_server.exists() and suspect.exists())
+        self.assertEqual(sorted(path.name for path in old.iterdir()),
+                         ["archive", "other", "pgsql_tmp.pgcm-suspect", "shared", "space"])
         self.assertIn(f"{old}/space/PG_17_", finished.out)
 
     def test_the_old_copy_of_a_tablespace_outlives_a_rejoin(self):

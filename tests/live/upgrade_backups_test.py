@@ -61,6 +61,7 @@ class Upgrades(OneNode):
     def test_a_new_cluster_from_before_the_upgrade(self):
         target = self.back_up_and_upgrade()
         self.upgrade("--finish")
+        self.assertFalse(self.primary.data.exists(), "all its WAL is archived")
         self.primary.data = self.primary.data.with_name("data-17")
         self.assert_refused(5, "since a major upgrade", "restore", "--yes", "--to", target)
         spare = self.spare_host()

@@ -136,10 +136,10 @@ class Methods(UpgradeScenario):
         before = self.hashes(first)
         files = {node: self.inodes(node) for node in self.cluster}
         old = {node: node.data for node in self.cluster}
+        own = "site/.credentials", "site/fence.conf", "site/client.key"
         for node in self.cluster:
-            secret = self.cluster.folder(node.data / "site") / ".credentials"
-            secret.write_text(node.name)
-            shutil.chown(secret, self.cluster.owner)
+            for name in own:
+                self.cluster.file(node.data / name, node.name)
 
         self.assertEqual(self.methods("--no-link"), ["copy", "copy", "copy"])
         self.assertEqual(self.methods(), ["link", "link", "copy"])
@@ -171,7 +171,7 @@ class Methods(UpgradeScenario):
         self.assertIn("The old data of p1, p2 was linked", self.upgrade("--rollback").expect(0).err)
         self.assert_all_have(before, 15)
         for node in self.cluster:
-            self.assertEqual((node.data / "site/.credentials").read_text(), node.name)
+            self.assertEqual([(node.data / name).read_text() for name in own], len(own) * [node.name])
         self.assert_group_can_read(first, second)
         self.upgrade("--finish").expect(0)
         self.assertEqual(list(self.cluster.dir.rglob("PG_17_*")), [])

@@ -125,6 +125,24 @@ class Check(Site):
         until("it has caught up", lambda: not list((node.data / "pg_wal/archive_status").glob("*.ready")), 120)
         self.to_17(*check).expect(0)
 
+    def test_an_archiver_that_fails_at_the_shutdown(self):
+        node = self.alone()
+        archive = self.cluster.folder(self.cluster.dir / "archive")
+        self.cluster.pgcm(node, "settings", "archive_mode=on", f"archive_command=cp %p {archive}/%f", "--restart",
+                          "--yes", seconds=120).expect(0)
+        old_data = node.data
+        until("it has caught up", lambda: not list(old_data.glob("pg_wal/archive_status/*.ready")))
+        shutil.rmtree(archive)
+        node.sql("CREATE TABLE unarchived ()")
+        segment = node.value("SELECT pg_walfile_name(pg_current_wal_lsn())")
+        self.to_17("--set", "archive_command=true").expect(0)
+        self.settle()
+
+        finished = self.upgrade("--finish").expect(0)
+        self.assertEqual([path.name for path in old_data.iterdir()], ["pg_wal"])
+        self.assertTrue((old_data / "pg_wal" / segment).is_file())
+        self.assertIn(f"except {old_data}/pg_wal: not archived", finished.out)
+
     def test_logical_slot_that_is_behind(self):
         node = self.alone()
         node.sql("CREATE TABLE fed (id int)")
@@ -247,12 +265,13 @@ class Files(Site):
     def test_links_stay_or_are_named(self):
         node = self.alone()
         site = self.cluster.folder(self.cluster.dir / "site")
-        for name in ("conf.d", "log"):
+        for name in ("conf.d", "log", "import", "import/base", "core", "pgcm-hooks"):
             self.cluster.folder(node.data / name)
         self.cluster.file(node.data / "large.dump", 2_000_000 * "x")
-        self.cluster.folder(node.data / "import")
-        self.cluster.folder(node.data / "import/base")
-        own = ["rates.csv", "import/rates.csv", "import/load.log", "import/pgcm-hook.sh", "import/base/schema.sql"]
+        self.cluster.file(node.data / "failover.signal", "")
+        own = ["rates.csv", "import/rates.csv", "import/load.log", "import/pgcm-hook.sh", "import/base/schema.sql",
+               "pgcm-fence.sh", "pgcm-hooks/notify", "core/schema.sql", "backup_labels.txt", "backup_manifest.sh",
+               "postmaster.env", "tablespace_map.notes"]
         for name in own:
             self.cluster.file(node.data / name, name)
         self.cluster.file(node.data / "import/large.csv", 2_000_000 * "x")
@@ -261,7 +280,8 @@ class Files(Site):
 
         plan = self.to_17().expect(0).err
         named = re.search(r"deletes the old copy: ([^\\\n]*)", plan)[1].split(", ")
-        self.assertCountEqual(named, [f"{node.data}/large.dump", f"{node.data}/import/large.csv"])
+        left_behind = "large.dump", "import/large.csv", "failover.signal"
+        self.assertCountEqual(named, [f"{node.data}/{name}" for name in left_behind])
         self.assertIn(f"do not reach: {node.data}/conf.d", plan)
         self.settle()
         self.upgrade("--finish").expect(0)
@@ -291,6 +311,18 @@ class Files(Site):
             self.assertEqual([*data.glob("[!.]*"), *wal.iterdir()], [data / "main-17", wal / "17"])
             self.assertEqual([path.stat().st_mode & 0o777 for path in (node.data, wal / "17")], [0o700, 0o750])
             self.assertFalse(os.path.lexists(node.dir / "data"))
+
+    def test_other_files_beside_linked_wal_stay(self):
+        node = self.alone()
+        wal = self.cluster.folder(self.cluster.dir / "disk") / "wal"
+        self.move_while_stopped(node, [(node.data / "pg_wal", wal)])
+        ballast = self.cluster.file(wal / "ballast", "delete this if the disk is full")
+        self.settle()
+
+        self.to_17().expect(0)
+        self.settle()
+        self.assertIn(f"except {ballast}", self.upgrade("--finish").expect(0).out)
+        self.assertEqual(list(wal.iterdir()), [ballast])
 
     def test_data_directory_that_is_a_mount_point(self):
         node = self.cluster.add_node()

@@ -72,6 +72,7 @@ void fields(JsonFields& f, Survey& survey) {
     f.required("wal_directory", survey.wal_directory);
     f.required("clone_obstacle", survey.clone_obstacle);
     f.required("mount_point", survey.mount_point);
+    f.required("kept_copy", survey.kept_copy);
     f.required("missing", survey.missing);
     f.optional("free_bytes", survey.free_bytes);
 }

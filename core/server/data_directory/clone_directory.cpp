@@ -17,6 +17,23 @@ namespace {
 
 constexpr std::string_view own_prefix = "pgcm-";  // of a place that one copy alone has
 
+// What follows the prefix and a file_stamp(); nothing if the name does not begin with them.
+std::optional<std::string> after_stamp(const std::string& name, std::string_view prefix) {
+    constexpr std::string_view form = "00000000T000000Z";
+    if (!name.starts_with(prefix)) return std::nullopt;
+    auto stamp = name.substr(prefix.size(), form.size());
+    const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+    std::ranges::replace_if(stamp, is_digit, '0');
+    if (stamp != form) return std::nullopt;
+    return name.substr(prefix.size() + form.size());
+}
+
+// A site may have called its own directory "pgcm-fast". A drill names its places after the tablespaces.
+bool is_own_place(const std::string& path) {
+    const auto name = base_name(path);
+    return after_stamp(name, own_prefix) || name.starts_with(fmt::format("{}tablespace-", own_prefix));
+}
+
 std::string copy_path(const std::string& data_dir, std::string_view name) {
     if (is_mount_point(data_dir)) return fmt::format("{}/{}{}", data_dir, inner_copy_prefix, name);
     return fmt::format("{}.pgcm-{}", data_dir, name);
@@ -69,7 +86,7 @@ Result<void> remove_outside(const ServerFiles& server, const std::string& direct
     const int major = major_version(directory).value_or(major_version(server.data_dir).value_or(0));
     for (const auto& link : tablespace_links(directory)) {
         const auto place = outside(link);
-        if (!base_name(place).starts_with(own_prefix)) continue;
+        if (!is_own_place(place)) continue;
         // Until `pgcm upgrade --finish`, the other version's copy has its files there too.
         std::ranges::copy(foreign_data_in(place, major), std::back_inserter(in_use));
         if (const auto kept = remove_unused(place, in_use); !kept) return fail(kept.error());
@@ -77,9 +94,8 @@ Result<void> remove_outside(const ServerFiles& server, const std::string& direct
 
     const auto wal = outside(directory + "/pg_wal");
     if (wal.empty() || !exists(wal).value_or(true)) return {};
-    std::ranges::copy(foreign_directories_in_wal(wal), std::back_inserter(in_use));
-    const auto kept =
-        base_name(wal).starts_with(own_prefix) ? remove_unused(wal, in_use) : empty_directory(wal, in_use);
+    std::ranges::copy(foreign_entries_in_wal(wal), std::back_inserter(in_use));
+    const auto kept = is_own_place(wal) ? remove_unused(wal, in_use) : empty_directory(wal, in_use);
     return kept.map([](const Paths&) {});
 }
 
@@ -100,8 +116,7 @@ Result<void> remove_copy(const ServerFiles& place, const std::string& directory)
 
 std::string own_place(const std::string& chosen, const std::string& stamp) {
     const auto place = without_trailing_slash(chosen);
-    const bool is_own = base_name(place).starts_with(own_prefix);
-    return fmt::format("{}/{}{}", is_own ? parent_of(place) : place, own_prefix, stamp);
+    return fmt::format("{}/{}{}", is_own_place(place) ? parent_of(place) : place, own_prefix, stamp);
 }
 
 std::string place_for_clone(const ServerFiles& place, const std::string& chosen, const std::string& stamp) {
@@ -113,7 +128,7 @@ std::string place_for_clone(const ServerFiles& place, const std::string& chosen,
 std::string wal_place_for_clone(const ServerFiles& place, const std::string& wal, const std::string& stamp,
                                 bool in_place) {
     // pg_basebackup needs an empty directory.
-    const bool is_reusable = in_place && foreign_directories_in_wal(wal).empty() &&
+    const bool is_reusable = in_place && foreign_entries_in_wal(wal).empty() &&
                              !is_within(resolved_path(wal), resolved_path(place.data_dir));
     return is_reusable ? wal : place_for_clone(place, wal, stamp);
 }
@@ -246,6 +261,16 @@ Result<std::vector<std::string>> side_copy_names(const ServerFiles& place, const
     });
 }
 
+Result<std::vector<std::string>> kept_copy_names(const ServerFiles& place) {
+    return side_copy_names(place, std::string{kept_copy_prefix}).map([](std::vector<std::string> names) {
+        std::erase_if(names, [](const std::string& name) {
+            const auto suffix = after_stamp(name, kept_copy_prefix);
+            return suffix != "" && suffix != abandoned_suffix;
+        });
+        return names;
+    });
+}
+
 Result<void> remove_side_copy(const ServerFiles& place, const std::string& name) {
     return remove_copy(place, side_copy_path(place, name));
 }
@@ -278,6 +303,8 @@ Result<void> empty_in_place(const ServerFiles& place) {
     if (auto idle = refuse_if_running(place); !idle) return idle;
     if (auto made = make_directory(data_dir); !made) return made;
     if (auto safe = refuse_if_shared(place); !safe) return safe;
+    if (const auto kept = kept_copies_inside(data_dir); !kept.empty())
+        return fail(ErrorCode::refused, fmt::format("cannot empty {}: it holds the copy {}", data_dir, kept.front()));
 
     if (auto saved = set_own_files_aside(place); !saved) return saved;
 

@@ -52,22 +52,24 @@ Result<bool> finish_swap(const ServerFiles& place);
 // Removes the old directories. With `keep_first`, the oldest stays: it holds the data from before the first attempt.
 // Gives back how many were removed.
 Result<int> discard_old(const ServerFiles& place, bool keep_first);
-// Makes the first of them the side copy `suspect_copy`, with a number if that name is taken.
-inline constexpr const char* suspect_copy = "suspect";
+// Makes the first of them the side copy `suspect_copy` of used_places.hpp.
 Result<void> keep_old(const ServerFiles& place);
 
 // A restore keeps whole copies under names of its own, which no rejoin removes: DATA_DIR.pgcm-NAME.
 std::string side_copy_path(const ServerFiles& place, const std::string& name);
 // Of those whose names begin so, sorted.
 Result<std::vector<std::string>> side_copy_names(const ServerFiles& place, const std::string& prefix);
+// Of the copies that restores have kept, sorted. The operator's archive of one, or a renamed one, is none of them.
+inline constexpr std::string_view abandoned_suffix = "-abandoned";
+Result<std::vector<std::string>> kept_copy_names(const ServerFiles& place);
 // With its tablespaces and its pg_wal, unless a server uses them.
 Result<void> remove_side_copy(const ServerFiles& place, const std::string& name);
 // The data directory becomes the copy `outgoing`, and the copy `incoming` takes its place. Continues after a kill, and
 // does nothing once it is complete. Refused while a process of the server lives.
 Result<void> swap_side_copies(const ServerFiles& place, const std::string& incoming, const std::string& outgoing);
 
-// In place: removes everything inside the data directory and inside pg_wal where that is a link, but not the
-// directory itself, which may be a mount point. Makes it where it is missing.
+// In place: removes everything inside the data directory, and the WAL where pg_wal is a link, but not the directory
+// itself, which may be a mount point. Makes it where it is missing. Refused while it holds a kept copy.
 Result<void> empty_in_place(const ServerFiles& place);
 
 }  // namespace pgcm::server

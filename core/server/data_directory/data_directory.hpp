@@ -54,6 +54,7 @@ struct Survey {
     std::string wal_directory;            // where pg_wal points to when it is a symbolic link; else empty
     std::string clone_obstacle;           // why no clone can be made beside the directory; empty: nothing is in the way
     std::string mount_point;              // one inside the directory, which no clone can replace; empty: none
+    std::string kept_copy;                // one inside the directory, which a clone in place would delete; empty: none
     std::set<std::string> missing;        // of pg_rewind and pg_basebackup, what bin_dir does not have
     std::optional<std::uint64_t> free_bytes;  // on the file system of the data directory, for its owner
 };

@@ -14,6 +14,7 @@
 #include "postgres/timeline_history.hpp"
 #include "server/data_directory/auto_conf.hpp"
 #include "server/data_directory/clone_directory.hpp"
+#include "server/data_directory/used_places.hpp"
 
 namespace pgcm::server {
 namespace {
@@ -191,6 +192,7 @@ Result<Survey> survey(const ServerFiles& place) {
     survey.host = look(place, control);
     survey.clone_obstacle = clone_obstacle(place);
     survey.mount_point = mount_point_inside(place);
+    if (const auto kept = kept_copies_inside(place.data_dir); !kept.empty()) survey.kept_copy = kept.front();
     for (const auto* name : {"pg_rewind", "pg_basebackup"})
         if (!place.bin_dir.empty() && refusal(tool(place.bin_dir, name), to_run)) survey.missing.insert(name);
     if (const auto use = use_of(parent_of(clone_path(place)))) survey.free_bytes = use->free_bytes;

@@ -30,12 +30,7 @@ std::string own_set(const ServerFiles& place) {
 
 // Of a name at the top of the data directory: the rejoin must be free to replace it.
 bool belongs_to_rejoin(const std::string& name) {
-    constexpr std::array prefixes{
-        "PG_VERSION",       "backup_label",         "backup_manifest", "tablespace_map",  "postmaster.",
-        "current_logfiles", "postgresql.auto.conf", "standby.signal",  "recovery.signal", "pgsql_tmp",
-        "lost+found"};
-    return is_postgres_directory(name) ||
-           std::ranges::any_of(prefixes, [&](const char* prefix) { return name.starts_with(prefix); });
+    return is_postgres_directory(name) || is_postgres_file(name) || name == "lost+found";
 }
 
 class OwnFileSearch {

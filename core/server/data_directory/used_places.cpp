@@ -37,6 +37,18 @@ bool is_tablespace_name(const std::string& name) {
            name.find_first_not_of("0123456789._", 3) == std::string::npos;
 }
 
+// Also of the temporary files that PostgreSQL, its tools and pgcm write in pg_wal.
+bool is_wal_name(std::string_view name) {
+    constexpr auto others = std::to_array<std::string_view>(
+        {"archive_status", "summaries", "RECOVERYXLOG", "RECOVERYHISTORY", "pgcm_fetched"});
+    if (std::ranges::count(others, name) > 0 || name.starts_with("xlogtemp.")) return true;
+
+    for (const std::string_view suffix : {".pgcm-tmp", ".tmp", ".deleted", ".partial", ".history", ".backup"})
+        if (name.ends_with(suffix)) name.remove_suffix(suffix.size());
+    constexpr std::size_t timeline_digits = 8;
+    return name.size() >= timeline_digits && name.find_first_not_of("0123456789ABCDEF.") == std::string_view::npos;
+}
+
 // The data directory, what its links lead to, and its version's part of each tablespace.
 Paths data_places(const std::string& data_dir) {
     Paths places{data_dir};
@@ -93,6 +105,14 @@ bool is_postgres_directory(std::string_view name) {
          "pg_serial", "pg_snapshots", "pg_stat", "pg_stat_tmp", "pg_subtrans", "pg_tblspc", "pg_twophase", "pg_wal",
          "pg_xact"});
     return std::ranges::count(names, name) > 0;
+}
+
+bool is_postgres_file(std::string_view name) {
+    constexpr auto names =
+        std::to_array<std::string_view>({"PG_VERSION", "postgresql.auto.conf", "current_logfiles", "postmaster.pid",
+                                         "postmaster.opts", "backup_label", "backup_label.old", "backup_manifest",
+                                         "tablespace_map", "tablespace_map.old", "standby.signal", "recovery.signal"});
+    return std::ranges::count(names, name) > 0 || name.starts_with("pgsql_tmp");
 }
 
 bool is_configuration(const std::string& name) {
@@ -154,10 +174,20 @@ Paths foreign_data_in(const std::string& directory, int major) {
     return found;
 }
 
-Paths foreign_directories_in_wal(const std::string& wal) {
-    auto found = entries_of(resolved_path(wal), FileKind::directory);
+Paths foreign_entries_in_wal(const std::string& wal) {
+    const auto directory = resolved_path(wal);
+    Paths found;
+    for (const auto& name : names_in(directory).value_or(Paths{}))
+        if (!is_wal_name(name)) found.push_back(fmt::format("{}/{}", directory, name));
+    return found;
+}
+
+Paths kept_copies_inside(const std::string& data_dir) {
+    auto found = entries_of(data_dir, FileKind::directory);
     std::erase_if(found, [](const std::string& path) {
-        return base_name(path) == "archive_status" || base_name(path) == "summaries";
+        const auto name = base_name(path);
+        return !name.starts_with(fmt::format("{}{}", inner_copy_prefix, kept_copy_prefix)) &&
+               !name.starts_with(fmt::format("{}{}", inner_copy_prefix, suspect_copy));
     });
     return found;
 }
@@ -168,10 +198,12 @@ std::string replacement_hazard(const ServerFiles& place) {
     if (const auto used = first_place_within(places_of_other_servers(data_dir), data_dir); !used.empty())
         return "another running server uses " + used + ", which is inside the data directory";
 
+    const auto major = major_version(data_dir);
+    auto foreign = foreign_data_in(data_dir, major.value_or(0));
     // An interrupted clone may have left tablespaces, and no version to compare them with.
-    if (const auto major = major_version(data_dir))
-        if (const auto foreign = foreign_data_in(data_dir, *major); !foreign.empty())
-            return foreign.front() + " holds the data of another server, and is inside the data directory";
+    if (!major) std::erase_if(foreign, [](const std::string& path) { return is_tablespace_name(base_name(path)); });
+    if (!foreign.empty())
+        return foreign.front() + " holds the data of another server, and is inside the data directory";
 
     for (const auto& directory : {place.state_dir, place.bin_dir})
         if (!directory.empty() && is_within(resolved_path(directory), data_dir))
@@ -195,8 +227,8 @@ std::string rewind_hazard(const ServerFiles& place) {
     for (const auto& path : entries_of(place.data_dir, FileKind::directory))
         if (base_name(path).starts_with(fmt::format("{}old-", inner_copy_prefix)))
             return path + " is the data directory from before a clone, and would be removed";
-        else if (base_name(path).starts_with(fmt::format("{}{}", inner_copy_prefix, kept_copy_prefix)))
-            return path + " is the data directory from before a restore, and would be removed";
+    if (const auto kept = kept_copies_inside(place.data_dir); !kept.empty())
+        return kept.front() + " is a data directory that was kept, and would be removed";
 
     // pg_rewind sees these files under two names, and removes them under the one that its source lacks.
     const auto data_dir = resolved_path(place.data_dir);
@@ -209,7 +241,10 @@ std::string rewind_hazard(const ServerFiles& place) {
             return "another running server uses " + used + ", which would be changed";
 
     auto foreign = foreign_directories_in_tablespaces(data_dir);
-    if (const auto wal = data_dir + "/pg_wal"; is_link(wal)) append_paths(foreign, foreign_directories_in_wal(wal));
+    // A file there, such as ballast against a full disk, is not worth a clone.
+    if (const auto wal = data_dir + "/pg_wal"; is_link(wal))
+        for (const auto& path : entries_of(resolved_path(wal), FileKind::directory))
+            if (!is_wal_name(base_name(path))) foreign.push_back(path);
     for (const auto& path : foreign)
         if (base_name(path) != "lost+found") return path + " is not this server's, and would be removed";
     return {};

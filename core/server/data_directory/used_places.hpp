@@ -9,9 +9,13 @@ namespace pgcm::server {
 inline constexpr std::string_view inner_copy_prefix = "pgsql_tmp.pgcm-";
 // Begins the names of the side copies (clone_directory.hpp) that a restore keeps until it is finished.
 inline constexpr std::string_view kept_copy_prefix = "before-";
+// The side copy of data that may be the only sound one. A second one gets a number.
+inline constexpr const char* suspect_copy = "suspect";
 
 // Whether PostgreSQL keeps data in a directory of this name, at the top of a data directory.
 bool is_postgres_directory(std::string_view name);
+// The same for the files that PostgreSQL and its tools write there. A site's file may have a similar name.
+bool is_postgres_file(std::string_view name);
 // Whether the name is that of a configuration file, a certificate or a key.
 bool is_configuration(const std::string& name);
 
@@ -30,8 +34,10 @@ Paths places_in_use(const ServerFiles& place);
 Paths places_of_other_servers(const std::string& data_dir);
 // Data directories, and tablespaces of another version than `major`, below a directory. Their servers may be stopped.
 Paths foreign_data_in(const std::string& directory, int major);
-// The directories in a linked pg_wal that are not PostgreSQL's.
-Paths foreign_directories_in_wal(const std::string& wal);
+// The files and directories in a linked pg_wal that are not PostgreSQL's.
+Paths foreign_entries_in_wal(const std::string& wal);
+// The side copies inside a data directory that only the operator may give up.
+Paths kept_copies_inside(const std::string& data_dir);
 
 // What replacing or moving the data directory would take from somebody else, in words. Empty: nothing.
 std::string replacement_hazard(const ServerFiles& place);

@@ -133,6 +133,8 @@ asio::awaitable<std::string> Rejoin::against_clone(RejoinMethod method) {
         co_return "there is no pg_basebackup in " + settings().bin_dir;
     if (settings().in_place && request_.keeps_old_data)
         co_return "no other standby shows that the primary is sound, and rejoin.in_place would delete this copy";
+    if (settings().in_place && !survey_.kept_copy.empty())
+        co_return "rejoin.in_place would delete the kept copy " + survey_.kept_copy + "; move or delete it first";
     // A fault that recurs must not fill the disk.
     constexpr std::size_t most_kept_copies = 3;
     if (request_.keeps_old_data && request_.kept_copies >= most_kept_copies)

@@ -1,5 +1,6 @@
 #include "server/data_directory/data_directory.hpp"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include "server/data_directory/auto_conf.hpp"
 #include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/control_data.hpp"
+#include "server/data_directory/used_places.hpp"
 #include "support.hpp"
 
 namespace pgcm::server {
@@ -19,6 +21,9 @@ namespace fs = std::filesystem;
 using test::get;
 using test::put;
 using test::there;
+
+const std::string own_1 = "pgcm-20240501T120000Z", own_2 = "pgcm-20240502T120000Z-007";
+const std::string wal_name = "00000001000000000000000A";
 
 // A directory that looks like a server's, with a name that a careless program would trip over.
 class DataDirectoryTest : public ::testing::Test {
@@ -333,7 +338,7 @@ TEST_F(DataDirectoryTest, WorksBesideTheRealPlaceOfALink) {
 
 TEST_F(DataDirectoryTest, EmptiesInPlace) {
     ::mkdir((directory / "wal").c_str(), 0700);
-    put(directory / "wal/segment", "x");
+    put(directory / ("wal/" + wal_name), "x");
     put(directory / "precious", "x");
     ASSERT_EQ(::symlink((directory / "wal").c_str(), in("pg_wal").c_str()), 0);
     ASSERT_EQ(::symlink((directory / "precious").c_str(), in("link").c_str()), 0);
@@ -348,28 +353,56 @@ TEST_F(DataDirectoryTest, EmptiesInPlace) {
 TEST_F(DataDirectoryTest, KeepsTheTablespaceOfAnotherVersionWhenARemovalIsRepeated) {
     const auto old = place.data_dir + ".pgcm-old-20240501T120000Z";
     for (const std::string name : {"PG_13_202007201", "PG_15_202209061"})
-        fs::create_directories(directory / ("space/pgcm-1/" + name));
+        fs::create_directories(directory / fmt::format("space/{}/{}", own_1, name));
     fs::create_directories(old + "/pg_tblspc");
-    fs::create_directory_symlink(directory / "space/pgcm-1", old + "/pg_tblspc/1");
+    fs::create_directory_symlink(directory / ("space/" + own_1), old + "/pg_tblspc/1");
     EXPECT_EQ(discard_old(place, false), 1);
-    EXPECT_EQ(names_in(directory / "space/pgcm-1"), (std::vector<std::string>{"PG_13_202007201"}));
+    EXPECT_EQ(names_in(directory / ("space/" + own_1)), (std::vector<std::string>{"PG_13_202007201"}));
 }
 
 TEST_F(DataDirectoryTest, RemovesOnlyWhatBelongsToOneCopy) {
     const auto old = place.data_dir + ".pgcm-old-20240501T120000Z";
-    for (const std::string name : {"shared/PG_15", "shared/pgcm-1", "wal/pgcm-2"})
+    for (const auto& name : Paths{"shared/PG_15", "shared/" + own_1, "wal/" + own_2, "wal/archive_status", "pgcm-fast"})
         fs::create_directories(directory / name);
-    put(directory / "wal/segment", "x");
-    put(directory / "wal/pgcm-2/segment", "x");
+    for (const auto& name :
+         Paths{wal_name, wal_name + ".partial", wal_name + ".00000028.backup", "00000002.history", "xlogtemp.7",
+               "00000003.history.pgcm-tmp", own_2 + "/" + wal_name, wal_name + ".gz", "ballast"})
+        put(directory / ("wal/" + name), "x");
+    put(directory / "pgcm-fast/notes", "x");
     fs::create_directories(old + "/pg_tblspc");
     fs::create_directory_symlink(directory / "shared", old + "/pg_tblspc/1");
-    fs::create_directory_symlink(directory / "shared/pgcm-1", old + "/pg_tblspc/2");
+    fs::create_directory_symlink(directory / ("shared/" + own_1), old + "/pg_tblspc/2");
+    fs::create_directory_symlink(directory / "pgcm-fast", old + "/pg_tblspc/3");
     fs::create_directory_symlink(directory / "wal", old + "/pg_wal");
     EXPECT_EQ(discard_old(place, false), 1);
-    EXPECT_EQ(names_in(directory / "shared"), (std::vector<std::string>{"PG_15"}));
-    EXPECT_EQ(names_in(directory / "wal"), (std::vector<std::string>{"pgcm-2"}));
+    EXPECT_EQ(names_in(directory / "shared"), (Paths{"PG_15"}));
+    EXPECT_EQ(names_in(directory / "wal"), (Paths{wal_name + ".gz", "ballast", own_2}));
+    EXPECT_TRUE(there(directory / "pgcm-fast/notes"));
     EXPECT_EQ(own_place("/fast/", "2"), "/fast/pgcm-2");
-    EXPECT_EQ(own_place("/fast/pgcm-1", "2"), "/fast/pgcm-2");
+    EXPECT_EQ(own_place("/fast/" + own_1, "2"), "/fast/pgcm-2");
+    EXPECT_EQ(own_place("/pgcm-fast", "2"), "/pgcm-fast/pgcm-2");
+}
+
+// A data directory that is a mount point has them inside.
+TEST_F(DataDirectoryTest, NeitherRewindsNorEmptiesAKeptCopyAway) {
+    for (const std::string name : {"suspect", "suspect-2", "before-20240501T120000Z"}) {
+        const auto copy = in("pgsql_tmp.pgcm-" + name);
+        fs::create_directories(copy + "/base");
+        EXPECT_TRUE(rewind_hazard(place).starts_with(copy)) << name;
+        EXPECT_FALSE(empty_in_place(place)) << name;
+        EXPECT_TRUE(there(copy + "/base")) << name;
+        fs::remove_all(copy);
+    }
+    EXPECT_EQ(rewind_hazard(place), "");
+}
+
+TEST_F(DataDirectoryTest, FindsAStoppedServerInADirectoryWithoutAVersion) {
+    fs::remove(in("PG_VERSION"));
+    fs::create_directories(in("space/PG_15_202209061"));
+    EXPECT_EQ(replacement_hazard(place), "");
+    fs::create_directories(in("data/global"));
+    put(in("data/global/pg_control"), "x");
+    EXPECT_NE(replacement_hazard(place).find("holds the data of another server"), std::string::npos);
 }
 
 TEST_F(DataDirectoryTest, KnowsWhereNoCloneCanBeMade) {
