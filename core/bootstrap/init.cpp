@@ -13,6 +13,7 @@
 #include "bootstrap/patroni.hpp"
 #include "bootstrap/roles.hpp"
 #include "bootstrap/unfinished_server.hpp"
+#include "config/directory.hpp"
 #include "config/instance.hpp"
 #include "config/load.hpp"
 #include "config/upgraded_paths.hpp"
@@ -215,8 +216,7 @@ class Init {
         if (!exists(request_.config_file).value_or(true)) return {};
         const auto file = config::read_file(request_.config_file);
         if (!file) return fail(file.error());
-        const bool is_example = file->text.find("\nrefused_until_edited") != std::string::npos;
-        if (is_example) return {};
+        if (config::is_unedited_example(request_.config_file)) return {};
 
         auto config = config::load(request_.config_file);
         if (!config) return fail(config.error());

@@ -22,6 +22,7 @@
 #include "bootstrap/unfinished_server.hpp"
 #include "commands/change_log.hpp"
 #include "commands/poolers.hpp"
+#include "config/directory.hpp"
 #include "config/load.hpp"
 #include "config/values.hpp"
 #include "model/json_reader.hpp"
@@ -322,16 +323,22 @@ class Join {
                         "move that directory away, or choose another one with --pgdata DIR");
 
         const auto names = names_in(server_.data_dir).value_or(Paths{});
-        if (std::ranges::any_of(names, server::is_postgres_directory) || is_unfinished_server(server_.data_dir))
-            return {};
+        const bool has_parts_of_server = std::ranges::any_of(names, server::is_postgres_directory);
+        if ((has_parts_of_server && continues_earlier_join()) || is_unfinished_server(server_.data_dir)) return {};
 
+        const auto is_part_of_server = [&](const std::string& name) {
+            const auto inside = names_in(server_.data_dir + "/" + name);
+            return server::is_postgres_directory(name) || server::is_postgres_file(name) || name == "log" ||
+                   name == base_name(found_empty()) || (inside && inside->empty());
+        };
         const auto is_expected = [&](const std::string& name) {
             const auto is_installed = [&](const auto& file) {
                 return name.starts_with(postgres::split(file.first, '/').front());
             };
             return name == "lost+found" || name.starts_with(server::inner_copy_prefix) ||
                    name.starts_with("postgresql.auto.conf") || server::is_configuration(name) ||
-                   std::ranges::any_of(cluster_.files, is_installed);
+                   std::ranges::any_of(cluster_.files, is_installed) ||
+                   (has_parts_of_server && is_part_of_server(name));
         };
         const auto other = std::ranges::find_if_not(names, is_expected);
         if (other == names.end()) return {};
@@ -431,7 +438,7 @@ class Join {
         auto text = fmt::format("This host will be the standby {} of cluster \"{}\".", name_, config_.cluster);
         if (server_.exists && !is_standby_)
             text += fmt::format("\nIts server will be stopped, and the data directory kept as {}.",
-                                backup_name(server_.data_dir));
+                                data_backup_name(server_));
         if (is_standby_)
             text += "\nIf it has transactions that the primary lacks, it is rewound or cloned, and they are lost.";
         if (config_.hooks != cluster_.config.hooks) text += "\nIt keeps its own hooks in " + request_.config_file + ".";
@@ -456,7 +463,7 @@ class Join {
     }
 
     StepResult move_server_aside() {
-        const auto backup = backup_name(server_.data_dir);
+        const auto backup = data_backup_name(server_);
         auto done = write_file(found_empty(), "pgcm join has checked this server\n");
         if (done && server_.runs) done = steps_->stop_server();
         if (done) done = move_data_directory(server_, backup);
@@ -472,7 +479,7 @@ class Join {
 
     StepResult replace_configuration() const {
         const auto old_text = read_file(request_.config_file).value_or(std::nullopt);
-        const bool is_kept = old_text && *old_text != toml_ && config::load(request_.config_file);
+        const bool is_kept = old_text && *old_text != toml_ && !config::is_unedited_example(request_.config_file);
         if (!is_kept) return steps_->write_configuration(toml_);
 
         // It may hold serve.token.

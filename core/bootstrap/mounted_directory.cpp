@@ -40,8 +40,17 @@ std::string backup_name(const std::string& path) {
     return name;
 }
 
+std::string data_backup_name(const HostServer& server) {
+    return backup_name(is_link(server.data_dir) && !is_mount_point(server.data_dir) ? real_place(server.data_dir)
+                                                                                    : server.data_dir);
+}
+
 Result<void> move_data_directory(const HostServer& server, const std::string& backup) {
-    if (!is_mount_point(server.data_dir)) return rename_durably(server.data_dir, backup);
+    if (!is_mount_point(server.data_dir)) {
+        if (!is_link(server.data_dir)) return rename_durably(server.data_dir, backup);
+        const auto target = real_place(server.data_dir);
+        return rename_durably(target, backup).and_then([&] { return create_directory_for(server, target); });
+    }
 
     auto copy = program({"cp", "-RPpx", "--", server.data_dir + "/.", backup}, server.owner);
     copy.timeout = no_deadline;
@@ -56,8 +65,8 @@ Result<void> move_data_directory(const HostServer& server, const std::string& ba
 }
 
 Result<void> remove_data_directory(const HostServer& server) {
-    if (!is_mount_point(server.data_dir)) return remove_tree(server.data_dir);
-    return empty_directory(server.data_dir, {server.data_dir + "/lost+found"}).map([](const Paths&) {});
+    if (!is_mount_point(server.data_dir) && !is_link(server.data_dir)) return remove_tree(server.data_dir);
+    return empty_directory(real_place(server.data_dir), {server.data_dir + "/lost+found"}).map([](const Paths&) {});
 }
 
 }  // namespace pgcm::bootstrap

@@ -14,12 +14,12 @@ bool is_special_file(const std::string& path) {
     return facts && facts->kind != FileKind::regular;
 }
 
+}  // namespace
+
 bool is_unedited_example(const std::string& path) {
     const auto file = read_file(path);
     return file && file->text.find("\nrefused_until_edited") != std::string::npos;
 }
-
-}  // namespace
 
 bool is_directory(const std::string& path) {
     const auto facts = facts_of(path);

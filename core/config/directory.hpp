@@ -10,6 +10,8 @@ struct DirectoryEntry {
     Result<Config> config;
 };
 
+// The file that the package installs, which pgcm refuses until a line is removed.
+bool is_unedited_example(const std::string& path);
 bool is_directory(const std::string& path);
 
 // Loads the files *.toml, in the order of their names. Hidden files and the unedited example of the package are left

@@ -302,6 +302,34 @@ class Bootstrap(Scenario):
         self.cluster.pgcm(second, "alter", self.first.name, "nofailover=true").expect(0)  # it lacks that rule
         self.assertEqual(admitted(self.grow(line), "late"), {("host", "192.0.2.0")}, "the line names a standby now")
 
+    def test_join_keeps_a_volume_that_has_a_folder_named_like_a_servers(self):
+        line = self.cluster.init(self.first)
+        self.cluster.start_agents(self.first)
+        second = self.cluster.add_node()
+        dump = second.data / "dumps/orders.sql"
+        self.as_owner("mkdir", "-p", second.data / "pg_wal", dump.parent)
+        self.as_owner("touch", dump)
+
+        self.assertIn("it has dumps", self.cluster.join(second, line).expect(5).err)
+        self.assertTrue(dump.exists())
+
+    def test_join_keeps_the_link_to_another_disk_and_a_configuration_with_a_typo(self):
+        line = self.cluster.init(self.first)
+        self.cluster.start_agents(self.first)
+        second = self.cluster.add_node()
+        disk = second.dir / "disk"
+        self.as_owner("mkdir", "-p", disk, second.toml.parent)
+        self.as_owner(f"{PROGRAMS}/initdb", "--no-sync", "-D", disk / "pg")
+        self.as_owner("ln", "-s", disk / "pg", second.data)
+        prepared = '[hoks]\nbefore_promote = "fence"\n'
+        self.as_owner("tee", second.toml, stdin=prepared)
+
+        self.cluster.join(second, line).expect(0)
+        with self.subTest("link"):
+            self.assertEqual(second.data.resolve(), disk / "pg")
+            self.assertEqual(sorted(path.name for path in disk.iterdir()), ["pg", "pg.before-pgcm"])
+        self.assertEqual(second.toml.with_name(f"{second.toml.name}.before-pgcm").read_text(), prepared)
+
     def test_join_keeps_a_data_directory_without_its_version_file(self):
         line = self.cluster.init(self.first)
         self.cluster.start_agents(self.first)
