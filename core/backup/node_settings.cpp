@@ -9,6 +9,8 @@
 #include "node/cipher.hpp"
 #include "node/rotation.hpp"
 #include "node/sql.hpp"
+#include "os/files.hpp"
+#include "os/removal.hpp"
 #include "output/units.hpp"
 #include "server/restore_wrapper.hpp"
 
@@ -85,6 +87,18 @@ std::vector<std::string> statements_to_stop_archiving(const ServerArchiving& pre
     statements.emplace_back("SET archive_mode = off");
     statements.emplace_back("SET archive_command = 'true'");
     return statements;
+}
+
+// A site may have put its repository there too.
+Result<void> remove_work_files(const std::string& work_dir) {
+    Paths others;
+    for (const auto& name : names_in(work_dir).value_or(Paths{})) {
+        const auto path = fmt::format("{}/{}", work_dir, name);
+        const auto facts = facts_of(path, Links::themselves);
+        const bool is_ours = name == "lock" || name == "spool" || name == "restore-spool" || name.starts_with("wal.");
+        if (!is_ours && facts && facts->kind != FileKind::regular) others.push_back(path);
+    }
+    return remove_unused(work_dir, others).map([](const Paths&) {});
 }
 
 Result<std::vector<std::string>> archiving_statements(const config::Config& config, const Settings& settings,
@@ -195,7 +209,7 @@ Result<void> apply(const config::Config& config, const StoredSettings& stored) {
     const nlohmann::json document{
         {"schema", "pgcm.backup_settings/1"}, {"version", stored.version}, {"settings", stored.settings}};
     auto done = write_file(applied_path(config.state_dir), json_text(document) + "\n");
-    if (done && stored.settings.is_off()) done = remove_tree(backup_dir_of(config));
+    if (done && stored.settings.is_off()) done = remove_work_files(backup_dir_of(config));
     return done;
 }
 

@@ -186,6 +186,14 @@ class SiteArchiving(OneNode):
         self.assertIn("archives already", self.setup().expect(5).err)
         self.assert_own_command_archives(self.primary)
 
+    def test_off_keeps_a_repository_in_the_state_directory(self):
+        repository = self.primary.state / "backup"
+        self.repository_flags = lambda: ["--repository", self.directory(repository)]
+        self.set_up_backups()
+        self.pgcm(self.primary, "backup", "off", "--yes").expect(0)
+        self.assertFalse((repository / "pgbackrest.conf").exists())
+        self.assertTrue(list(repository.glob("backup/*/*F/backup.manifest")))
+
     def test_a_node_that_joins_after_off(self):
         self.pgcm(self.primary, "backup", "off", "--yes").expect(0)
         self.archive_by_own_command()
