@@ -17,6 +17,7 @@
 #include "monitor/host_watch.hpp"
 #include "monitor/observer.hpp"
 #include "node/damage.hpp"
+#include "node/hold_signal.hpp"
 #include "node/hooks.hpp"
 #include "node/journal_writer.hpp"
 #include "node/local_node.hpp"
@@ -208,6 +209,9 @@ class Command {
                                    {Rule::lease_held_elsewhere,
                                     holder,
                                     {{"votes", "a vote and renews it, so it probably still commits"}}});
+        if (request_.force && node::is_held(config_.state_dir, node::HoldReason::operation))
+            answer_.reasons.push_back(
+                {Rule::operation_running, config_.local, {{"operation", "an upgrade or a restore"}}});
 
         auto standing = answer_.reasons;
         if (request_.force)

@@ -245,6 +245,8 @@ class Interrupted(MajorUpgrade):
             self.wait_step(self.primary, "pg_upgrade")
             self.cluster.lose_host(self.primary)
             until("the pause ends", lambda: not self.pooler.is_paused(), 20)
+            forced = self.pgcm("promote", "--force", "--dry-run", node=self.standbys[0]).json
+            self.assertIn("an upgrade or a restore", str(forced["reasons"]))
             for node in self.standbys:
                 self.assertIn("WILL BE LOST", self.pgcm("upgrade", "--rollback", "--abandon", "--yes", node=node).err)
             new = self.cluster.wait_primary(self.primary)
