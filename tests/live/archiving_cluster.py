@@ -80,6 +80,8 @@ class ArchivingCluster(LocalCluster):
             lease = primary.get("/view")[1].get("lease") or {"votes": []}
             return sum(vote["held"] and (vote["valid_for_ms"] or 0) > 0 for vote in lease["votes"])
         until("all votes count", lambda: valid_votes() == len(self.nodes))
+        # An agent that ends before its first turn cannot tell later that it has promised nothing.
+        until("each agent has stored its state", lambda: all((node.state / "state.json").exists() for node in self))
         return primary, *(node for node in self if node is not primary)
 
     def wait_archived(self, *names):

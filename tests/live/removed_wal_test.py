@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """The only standby left has no upstream, and the primary has removed the WAL that it has last. Commits wait for it."""
+import psycopg2
 from archiving_cluster import ArchivingCluster, alter_system, switch_wal
 from scenario import Scenario, main
 from waiting import until
@@ -66,6 +67,23 @@ class ArchiveAndSlotAreLost(ArchiveIsLost):
         """This standby points at the primary."""
         alter_system(self.lagging, primary_conninfo=self.upstream)
         super().commit_with_lagging_standby()
+
+
+class ArchiveAndStateAreLost(ArchiveIsLost):
+    def commit_with_lagging_standby(self):
+        """It may have promised the lost node a term, so it may end that of the primary, which is then elected again."""
+        for name in ("state.json", "lease.json"):
+            (self.lagging.state / name).unlink(missing_ok=True)
+        self.cluster.lose_host(self.lost)
+        self.cluster.start_agents(self.lagging)
+
+        def commits():
+            try:
+                self.primary.sql("INSERT INTO filler VALUES (1)", 120)
+            except psycopg2.Error:
+                return False
+            return True
+        until("a commit", commits, 120)
 
 
 if __name__ == "__main__":
