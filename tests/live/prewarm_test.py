@@ -4,7 +4,7 @@ import os
 import shutil
 
 from local_cluster import LocalCluster
-from page_cache import cached_share, evict
+from page_cache import loaded_share, evict
 from scenario import Scenario, main
 from waiting import Session, ask, until
 
@@ -52,7 +52,7 @@ class Prewarm(Scenario):
         until("the replay", lambda: self.target.value(f"SELECT pg_last_wal_replay_lsn() >= '{end}'"))
 
     def cached(self):
-        return {table: round(cached_share(file), 1) for table, file in self.files.items()}
+        return {table: round(loaded_share(file), 1) for table, file in self.files.items()}
 
     def switch_over(self, *flags):
         """Returns the detail of its first step."""
@@ -94,7 +94,7 @@ class Prewarm(Scenario):
 
         self.set_cache_size("'50MB'")
         self.assertIn("read 50 MiB", self.switch_over())
-        self.assertEqual(cached_share(second), 1)
+        self.assertEqual(loaded_share(second), 1)
         self.set_cache_size("DEFAULT")
         ask(in_shop(self.target), "DROP TABLE large", 60)
 
