@@ -39,6 +39,27 @@ std::string pg_upgrade_failure(const Outcome& outcome, const std::vector<std::st
     return output::printable(text.substr(0, 3 * longest_excerpt));
 }
 
+// A check that ends with "warning" is followed by its explanation, which refers to a list of objects.
+std::vector<std::string> pg_upgrade_warnings(const std::string& output) {
+    std::vector<std::string> warnings;
+    bool is_in_warning = false;
+    for (const auto& padded : postgres::split(output, '\n')) {
+        const auto line = boost::trim_copy(padded);
+        if (line.ends_with("  warning")) {
+            warnings.emplace_back("pg_upgrade:");
+            is_in_warning = true;
+        } else if (line.starts_with("Checking ") || line.starts_with('*')) {
+            is_in_warning = false;
+        } else if (is_in_warning && line.ends_with(".txt")) {
+            const auto objects = read_file(line).value_or("").value_or("");
+            warnings.back() += " " + output::printable(objects.substr(0, longest_excerpt));
+        } else if (is_in_warning && !line.ends_with("in the file:")) {
+            warnings.back() += " " + output::printable(line);
+        }
+    }
+    return warnings;
+}
+
 // A background worker or an event trigger could change a table, which no standby would learn of.
 server::ServerOptions private_server_options(const Copy& copy, const std::string& work_dir) {
     auto options = server::trusting_options(work_dir);
@@ -47,10 +68,11 @@ server::ServerOptions private_server_options(const Copy& copy, const std::string
     return options;
 }
 
-Result<void> pg_upgrade(const Copy& from, const Copy& to, const std::string& work_dir,
-                        std::vector<std::string> arguments, std::vector<std::string> new_options) {
-    auto done = server::prepare_work_dir(work_dir).and_then([&] { return allow_binary_upgrade(to); });
-    if (!done) return done;
+// Returns its output.
+Result<std::string> pg_upgrade(const Copy& from, const Copy& to, const std::string& work_dir,
+                               std::vector<std::string> arguments, std::vector<std::string> new_options) {
+    const auto prepared = server::prepare_work_dir(work_dir).and_then([&] { return allow_binary_upgrade(to); });
+    if (!prepared) return fail(prepared.error());
 
     const auto old_options = private_server_options(from, work_dir);
     std::ranges::copy(private_server_options(to, work_dir), std::back_inserter(new_options));
@@ -68,6 +90,7 @@ Result<void> pg_upgrade(const Copy& from, const Copy& to, const std::string& wor
     invocation.timeout = no_deadline;
     const auto outcome = wait_for(invocation);
     if (!outcome) return fail(outcome.error());
+    Result<std::string> done = outcome->output;
     if (!outcome->ok())
         done = fail("pg_upgrade failed: " +
                     pg_upgrade_failure(*outcome, {work_dir, to.paths.data_dir + "/pg_upgrade_output.d"}));
@@ -146,18 +169,20 @@ Result<void> run_pg_upgrade(const Copy& from, const Copy& to, const std::string&
     const auto access = access_of(from);
     if (!access) return fail(access.error());
 
-    auto done = pg_upgrade(from, to, work_dir, arguments, {});
+    const auto done = pg_upgrade(from, to, work_dir, arguments, {});
     if (done) return apply_access(*access, to, AccessSync::by_caller);
     // The old copy uses the same locations for its tablespaces.
     (void)apply_access(*access, to, AccessSync::by_caller);
-    return done;
+    return fail(done.error());
 }
 
-Result<void> check_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,
-                              const std::string& work_dir) {
+Result<std::vector<std::string>> check_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,
+                                                  const std::string& work_dir) {
     return running_server(from).and_then([&](const node::HostServer& server) {
-        return pg_upgrade(from, to, work_dir, {"--check", "--username=" + superuser, "--old-port=" + server.port},
-                          server::small_server_options);
+        // Without --retain, it deletes the lists that its warnings refer to.
+        const std::vector<std::string> arguments{"--check", "--retain", "--username=" + superuser,
+                                                 "--old-port=" + server.port};
+        return pg_upgrade(from, to, work_dir, arguments, server::small_server_options).map(pg_upgrade_warnings);
     });
 }
 

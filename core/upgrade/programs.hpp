@@ -25,9 +25,9 @@ Result<void> sync_data_directory(const Copy& copy);
 // `work_dir` is created and removed. The caller syncs the new data directory.
 Result<void> run_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser, const std::string& work_dir,
                             FileTransfer method);
-// The same with --check, while the old server runs.
-Result<void> check_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,
-                              const std::string& work_dir);
+// The same with --check, while the old server runs. Returns its warnings.
+Result<std::vector<std::string>> check_pg_upgrade(const Copy& from, const Copy& to, const std::string& superuser,
+                                                  const std::string& work_dir);
 
 // The errors in a log of pg_restore or of a server, with the object that failed. It leaves out the statements, which
 // may hold passwords.

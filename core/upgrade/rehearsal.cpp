@@ -163,8 +163,12 @@ class Rehearser {
     Result<void> check_with_pg_upgrade() {
         auto done = start_as_pg_upgrade_does().and_then([this] { return find_extensions(); });
         trial_.stop();
-        return done.and_then(
-            [this] { return check_pg_upgrade(given_.old_copy, copy_, given_.survey.superuser, given_.work_dir); });
+        if (!done) return done;
+
+        const auto warnings = check_pg_upgrade(given_.old_copy, copy_, given_.survey.superuser, given_.work_dir);
+        if (!warnings) return fail(warnings.error());
+        std::ranges::copy(*warnings, std::back_inserter(check_.warnings));
+        return {};
     }
 
     Result<void> find_extensions() {
