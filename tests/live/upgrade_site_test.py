@@ -231,6 +231,43 @@ class Nineteen(Site):
         self.assertEqual(new.sql("SELECT current_setting('server_version_num')::int / 10000, count(*),"
                                  " encode(lo_get(4711), 'escape') FROM trips"), [(19, 101, "map")])
 
+    def test_index_that_depends_on_the_version_of_unicode(self):
+        node = self.alone()
+        self.to_17().expect(0)
+        self.settle()
+        self.upgrade("--finish").expect(0)
+        self.settle()
+        self.assertNotIn("pg_upgrade:", self.to(19, "--check").expect(0).out)
+
+        node.sql("CREATE DATABASE names ENCODING 'UTF8' TEMPLATE template0", 30)
+        self.sql_in(node, "names", "CREATE TABLE people (name text COLLATE pg_c_utf8);"
+                                   " CREATE UNIQUE INDEX by_lower_name ON people (lower(name))")
+        warnings = self.to(19, "--check").expect(0).json["nodes"][0]["warnings"]
+        self.assertRegex(str(warnings), "pg_upgrade: [^']*new version of Unicode[^']*names[^']*by_lower_name")
+
+    def test_a_clone_keeps_the_certificates_of_pg_hosts_conf(self):
+        self.found()
+        self.complete()
+        self.to(19).expect(0)
+        self.settle()
+        self.upgrade("--finish").expect(0)
+        self.settle()
+        standby = next(node for node in self.cluster if node.role() != "primary")
+        tls = self.cluster.folder(standby.data / "tls")
+        run(*self.cluster.become_owner, "openssl", "req", "-new", "-x509", "-nodes", "-subj", f"/CN={standby.name}",
+            "-keyout", tls / "key", "-out", tls / "cert").expect(0)
+        certificate = (tls / "cert").read_text()
+        self.cluster.file(standby.data / "hosts/default", "* tls/cert tls/key\n")
+        self.cluster.file(standby.data / "pg_hosts.conf", "include hosts/default\n")
+        with open(standby.data / "postgresql.conf", "a") as file:
+            file.write("ssl = on\nssl_sni = on\n")
+        self.restart(standby)
+
+        self.cluster.pgcm(standby, "rebuild", standby.name, "--yes", seconds=180).expect(0)
+        self.settle()
+        self.assertEqual((tls / "cert").read_text(), certificate)
+        self.assertEqual(standby.value("SHOW ssl_sni"), "on")
+
 
 class EarlySeventeen(Site):
     def test_limit_of_slots_and_default_socket_directory(self):

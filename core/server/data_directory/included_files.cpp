@@ -13,7 +13,7 @@
 namespace pgcm::server {
 namespace {
 
-// That of postgresql.conf, or that of pg_hba.conf and pg_ident.conf.
+// That of postgresql.conf, or that of pg_hba.conf, pg_ident.conf and pg_hosts.conf.
 enum class FileSyntax { settings, authentication };
 
 struct Inclusion {
@@ -29,12 +29,16 @@ std::vector<Inclusion> inclusions_in_setting(const std::string& line) {
     return {};
 }
 
-std::vector<Inclusion> inclusions_in_authentication_rule(const std::string& line) {
+std::vector<std::string> words_of_rule(const std::string& line) {
     const auto rule = line.substr(0, line.find('#'));
     const boost::tokenizer tokens{rule, boost::escaped_list_separator<char>{"", " \t\r,", "\""}};
     std::vector<std::string> words;
     std::ranges::copy_if(tokens, std::back_inserter(words), [](const std::string& word) { return !word.empty(); });
+    return words;
+}
 
+std::vector<Inclusion> inclusions_in_authentication_rule(const std::string& line) {
+    const auto words = words_of_rule(line);
     if (words.size() == 2 && std::ranges::count(include_directives, words.front()) > 0)
         return {{words.back(), words.front() == "include_if_exists"}};
 
@@ -77,8 +81,23 @@ Paths included_files(const ServerFiles& place) {
     const auto main_file = place.config_file.empty() ? place.data_dir + "/postgresql.conf" : place.config_file;
     collect_inclusions(main_file, FileSyntax::settings, found);
     collect_inclusions(place.data_dir + "/postgresql.auto.conf", FileSyntax::settings, found);
-    for (const auto& [name, file] : ask_server_binary(place, {"hba_file", "ident_file"}))
+    for (const auto& [name, file] : ask_server_binary(place, {"hba_file", "ident_file", "hosts_file"}))
         collect_inclusions(file, FileSyntax::authentication, found);
+    return found;
+}
+
+Paths files_of_tls_hosts(const std::string& hosts_file, const std::string& data_dir) {
+    Paths lists{hosts_file}, found;
+    collect_inclusions(hosts_file, FileSyntax::authentication, lists);
+    for (const auto& list : lists) {
+        std::istringstream lines{read_file(list).value_or("").value_or("")};
+        for (std::string line; std::getline(lines, line);)
+            for (const auto& word : words_of_rule(line)) {
+                const auto path = (std::filesystem::path{data_dir} / word).lexically_normal().string();
+                const auto facts = pgcm::facts_of(path);
+                if (facts && facts->kind == FileKind::regular) found.push_back(path);
+            }
+    }
     return found;
 }
 

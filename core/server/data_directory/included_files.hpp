@@ -8,4 +8,7 @@ namespace pgcm::server {
 // `@name`, with symbolic links resolved. Only those of include_if_exists are listed although they are missing.
 Paths included_files(const ServerFiles& place);
 
+// The existing certificates and keys that pg_hosts.conf (PostgreSQL 19) and its inclusions name.
+Paths files_of_tls_hosts(const std::string& hosts_file, const std::string& data_dir);
+
 }  // namespace pgcm::server

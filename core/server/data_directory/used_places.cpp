@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "os/files.hpp"
+#include "server/data_directory/included_files.hpp"
 #include "server/data_directory/test_start.hpp"
 
 namespace pgcm::server {
@@ -132,9 +133,13 @@ bool is_tablespace_of_version(const std::string& name, int major) {
 Paths configured_files(const ServerFiles& place) {
     Paths files;
     if (!place.config_file.empty()) files.push_back(place.config_file);
-    for (const auto& [name, path] : ask_server_binary(place, {"hba_file", "ident_file", "ssl_cert_file", "ssl_key_file",
-                                                              "ssl_ca_file", "ssl_crl_file", "ssl_dh_params_file"}))
+    const auto settings =
+        ask_server_binary(place, {"hba_file", "ident_file", "hosts_file", "ssl_cert_file", "ssl_key_file",
+                                  "ssl_ca_file", "ssl_crl_file", "ssl_dh_params_file"});
+    for (const auto& [name, path] : settings)
         if (!path.empty()) files.push_back(from_data_directory(place, path));
+    if (const auto hosts = settings.find("hosts_file"); hosts != settings.end())
+        append_paths(files, files_of_tls_hosts(hosts->second, place.data_dir));
     return files;
 }
 
