@@ -20,6 +20,7 @@ enum Exit : int {
 constexpr int exit_of(ErrorCode code) {
     switch (code) {
         case ErrorCode::failed:
+        case ErrorCode::no_recovery:
         case ErrorCode::timeout: return failed;
         case ErrorCode::usage: return usage;
         case ErrorCode::refused:

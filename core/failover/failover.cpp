@@ -410,6 +410,7 @@ void Failover::end(const Action& action, const std::optional<Error>& error, Boot
         return;
     }
     const bool starts = action.kind == ActionKind::start || action.kind == ActionKind::start_as_standby;
+    if (error && error->code == ErrorCode::no_recovery) ++state_.starts_in_vain;
     if (!error && starts && state_.starts_in_vain++ > 0) {
         hold_back(name, "the server exited again before it accepted connections", now);
     } else if (!error) {

@@ -14,6 +14,7 @@ enum class ErrorCode {
     busy,         // another pgcm works on this node
     timeout,      // a deadline passed
     interrupted,  // a signal ended it
+    no_recovery,  // failed: the server was started, and its startup process exited
 };
 
 struct Error {

@@ -87,7 +87,7 @@ struct State {
     // a failing action is tried again later and later
     std::map<std::string, BootTime> not_before;  // by action name
 
-    // How often the agent has started the local server, which then listened, since that last let a session in.
+    // How often the agent has started the local server as far as its recovery, since that last let a session in.
     int starts_in_vain = 0;
     // The primary in whose history the WAL of the local standby was found not to be, when that was to follow it.
     std::optional<NodeName> parted_from;

@@ -157,16 +157,30 @@ class LocalExecutor final : public ActionExecutor {
 
     postgres::Conninfo reach(const NodeName& name) const { return config_.reach(*config_.find(name)); }
 
+    // A recovery may fail before the server is seen to listen, and always does with a command that waits for it. Only
+    // the log tells that from an error in the configuration, which other data would not cure.
+    static asio::awaitable<Result<int>> start_once(server::LocalServer& server, bool as_is, milliseconds timeout) {
+        const auto earlier_failure = co_await server.data().startup_failure();
+        auto started = co_await server.start(as_is, timeout);
+        if (started || started.error().code != ErrorCode::failed) co_return started;
+
+        const auto failure = co_await server.data().startup_failure();
+        if (!failure.empty() && failure != earlier_failure) started.error().code = ErrorCode::no_recovery;
+        co_return started;
+    }
+
     asio::awaitable<Result<std::string>> start(server::Site& site, bool as_is) {
         if (dry_run_) co_return "would start the local server";
         const auto before = std::exchange(before_restart_, {});
-        auto started = co_await site.server.start(as_is, site.command_timeout);
+        auto started = co_await start_once(site.server, as_is, site.command_timeout);
         std::string remark;
-        if (!started && started.error().code == ErrorCode::failed && !before.empty()) {
+        const bool has_exited =
+            !started && (started.error().code == ErrorCode::failed || started.error().code == ErrorCode::no_recovery);
+        if (has_exited && !before.empty()) {
             const auto set = co_await local_node_.data().set_parameters(before);
             if (!set) co_return fail(started.error());
             remark = " with its settings from before, for with the new ones it does not start: " + started.error().what;
-            started = co_await site.server.start(as_is, site.command_timeout);
+            started = co_await start_once(site.server, as_is, site.command_timeout);
         }
         if (!started) co_return fail(started.error());
         co_return fmt::format("started{}, postmaster pid {}", remark, *started);

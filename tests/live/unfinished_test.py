@@ -140,17 +140,52 @@ class Outlived(Scenario):
 class Unstartable(Scenario):
     options = {"nodes": 2, "sync": False}
 
-    def test_a_standby_that_ends_at_each_start_is_rebuilt(self):
+    def stop_with_wrong_history(self):
         """A timeline's history file that does not fit: each start ends with "not a child of this server's history"."""
-        primary = self.cluster.settle()
-        standby = next(node for node in self.cluster if node is not primary)
-        self.cluster.end_agents(standby)
-        self.cluster.stop_server(standby)
-        (standby.data / "pg_wal" / "00000002.history").write_text("1\t0/1000000\tof another server\n")
-        self.cluster.start_agents(standby)
-        until(lambda: f"it is rebuilt\n{standby.log()}", lambda: 'rule="standby_does_not_start"' in standby.log())
-        self.assertIs(self.cluster.healthy(), primary)
-        self.assertEqual(standby.log().count('action="start" step="begins"'), 3, standby.log())
+        self.primary = self.cluster.settle()
+        self.standby = next(node for node in self.cluster if node is not self.primary)
+        self.cluster.end_agents(self.standby)
+        self.cluster.stop_server(self.standby)
+        (self.standby.data / "pg_wal" / "00000002.history").write_text("1\t0/1000000\tof another server\n")
+
+    def start_by_command(self):
+        start = [f"{self.cluster.bin_dir}/pg_ctl", "start", "--wait", "-D", "{data_dir}"]
+        if self.cluster.owner != self.cluster.base.owner():
+            start = ["runuser", "-u", self.cluster.owner, "--", *start]
+        self.cluster.configure({"commands.start": json.dumps(start)}, [self.standby])
+        self.addCleanup(self.cluster.reset_configuration)
+
+    def assert_rebuilt_after_three_starts(self):
+        self.cluster.start_agents(self.standby)
+        until("it is rebuilt", lambda: 'rule="standby_does_not_start"' in self.standby.log())
+        self.assertIs(self.cluster.healthy(), self.primary)
+        self.assertEqual(self.standby.log().count('action="start" step="begins"'), 3, self.standby.log())
+
+    def test_a_standby_that_ends_at_each_start_is_rebuilt(self):
+        self.stop_with_wrong_history()
+        self.assert_rebuilt_after_three_starts()
+
+    def test_also_if_the_start_command_waits_for_the_recovery(self):
+        self.stop_with_wrong_history()
+        self.start_by_command()
+        self.assert_rebuilt_after_three_starts()
+
+    def test_invalid_configuration_is_no_reason_to_rebuild(self):
+        """It fails before the server logs its start, so the log still ends with an earlier recovery's failure."""
+        self.stop_with_wrong_history()
+        self.cluster.start_agents(self.standby)
+        until("a failed recovery", lambda: "not a child of this server" in self.standby.log())
+        self.cluster.end_agents(self.standby)
+        (self.standby.data / "pg_wal" / "00000002.history").unlink()
+        settings = self.standby.data / "postgresql.conf"
+        valid = settings.read_text()
+        settings.write_text(valid + "no_such_setting = 1\n")
+
+        self.cluster.start_agents(self.standby)
+        until("the fourth start", lambda: self.standby.log().count('action="start" step="begins"') >= 4)
+        settings.write_text(valid)
+        self.assertIs(self.cluster.healthy(), self.primary)
+        self.assertNotIn('action="rejoin"', self.standby.log())
 
 
 if __name__ == "__main__":

@@ -343,4 +343,8 @@ asio::awaitable<std::string> DataDirectory::exit_error() {
     return search_logs(server::exit_error);
 }
 
+asio::awaitable<std::string> DataDirectory::startup_failure() {
+    return search_logs(server::startup_failure);
+}
+
 }  // namespace pgcm::server

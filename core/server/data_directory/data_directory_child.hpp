@@ -99,6 +99,7 @@ class DataDirectory {
     // From the server's log, wherever that is (server_error.hpp). Empty: none was found.
     asio::awaitable<std::string> server_error();
     asio::awaitable<std::string> exit_error();  // see server_error.hpp
+    asio::awaitable<std::string> startup_failure();
 
     // Where the server's output goes when no log of its own is known.
     std::string own_log() const { return state_dir_ + "/server.log"; }

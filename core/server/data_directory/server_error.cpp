@@ -9,6 +9,17 @@
 #include "server/data_directory/data_directory.hpp"
 
 namespace pgcm::server {
+namespace {
+
+// The postmaster names this process only when it has failed.
+constexpr const char* startup_process = "startup process (PID";
+
+bool begins_server_run(const std::string& line) {
+    return line.find("starting PostgreSQL") != std::string::npos ||
+           line.find("redirecting log output") != std::string::npos;
+}
+
+}  // namespace
 
 std::string last_server_error(const std::string& log) {
     std::istringstream lines{log};
@@ -17,7 +28,7 @@ std::string last_server_error(const std::string& log) {
     for (std::string line; std::getline(lines, line);) {
         const auto has = [&line](const char* text) { return line.find(text) != std::string::npos; };
         if (std::exchange(after_error, false) && has("DETAIL:")) error += " " + line.substr(line.find("DETAIL:"));
-        if (has("starting PostgreSQL") || has("redirecting log output")) error.clear();
+        if (begins_server_run(line)) error.clear();
 
         const auto severity = std::min(line.find("FATAL:"), line.find("PANIC:"));
         const bool about_a_client = has("the database system is") || has("terminating connection");
@@ -41,9 +52,19 @@ std::string exit_error(const std::string& log) {
     const auto rest = log.substr(error_at);
     const auto has = [&rest](const char* text) { return rest.find(text) != std::string::npos; };
     // An invalid configuration file ends the postmaster before it logs anything else.
-    const bool has_exited = has("database system is shut down") || has("startup process (PID") ||
+    const bool has_exited = has("database system is shut down") || has(startup_process) ||
                             error.find("configuration file") != std::string::npos;
     return has_exited && !has("shutdown request") && !has("ready to accept") ? error : "";
+}
+
+std::string startup_failure(const std::string& log) {
+    std::istringstream lines{log};
+    std::string failure;
+    for (std::string line; std::getline(lines, line);) {
+        if (begins_server_run(line)) failure.clear();
+        if (line.find(startup_process) != std::string::npos) failure = line;
+    }
+    return failure;
 }
 
 std::string collected_log_tail(const std::string& data_dir) {

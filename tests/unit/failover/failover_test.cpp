@@ -291,6 +291,15 @@ TEST(Failures, a_server_that_ends_before_it_lets_anybody_in_is_started_later_and
     EXPECT_EQ(seat.failover.state().starts_in_vain, 0);
 }
 
+TEST(Failures, of_a_start_count_against_the_data_only_if_the_recovery_failed) {
+    Starts seat;
+    EXPECT_EQ(seat.begin_and_end(Error{ErrorCode::failed, "could not load pg_hba.conf", ""}), 1s);
+    EXPECT_EQ(seat.failover.state().starts_in_vain, 0);
+    EXPECT_EQ(seat.begin_and_end(Error{ErrorCode::no_recovery, "no valid checkpoint", ""}), 2s);
+    EXPECT_EQ(seat.failover.state().starts_in_vain, 1);
+    EXPECT_EQ(seat.failover.failures().at("start").what, "no valid checkpoint");
+}
+
 TEST(Failures, are_settled_when_the_node_has_come_through) {
     Starts seat;
     seat.begin_and_end(Error{ErrorCode::failed, "no", ""});

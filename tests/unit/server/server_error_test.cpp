@@ -24,5 +24,15 @@ TEST(ExitError, IsOnlyAnErrorThatEndedTheServer) {
     EXPECT_EQ(exit_error(request + shut_down + log + shut_down), fatal);
 }
 
+TEST(StartupFailure, IsOfTheLastServerInTheLog) {
+    const std::string begin = "LOG:  starting PostgreSQL 15.18\n";
+    const std::string exit = "LOG:  startup process (PID 7) exited with exit code 1";
+    const std::string panic = "LOG:  startup process (PID 9) was terminated by signal 6: Aborted";
+    EXPECT_EQ(startup_failure(begin + exit + "\nLOG:  database system is shut down\n"), exit);
+    EXPECT_EQ(startup_failure(begin + exit + "\n" + begin + panic + "\n"), panic);
+    EXPECT_EQ(startup_failure(exit + "\n" + begin + "FATAL:  could not load pg_hba.conf\n"), "");
+    EXPECT_EQ(startup_failure(exit + "\nLOG:  redirecting log output to logging collector process\n"), "");
+}
+
 }  // namespace
 }  // namespace pgcm::server
