@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from newer_servers import bin_dir
 from processes import run
 from scenario import main
-from upgrade_scenario import UpgradeScenario
+from upgrade_scenario import CLEAR_COLUMN_OPTIONS, UpgradeScenario
 from waiting import until
 from witness_server import WitnessServer
 
@@ -48,8 +48,6 @@ CREATE EVENT TRIGGER note_login ON login EXECUTE FUNCTION note_login();
 ALTER EVENT TRIGGER note_login ENABLE ALWAYS;
 ALTER DATABASE shop SET event_triggers = on;
 """
-# PostgreSQL 17.12 gives each new column the option pg_attver, which 18.6 cannot restore.
-CLEAR_COLUMN_OPTIONS = "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384"
 TABLES = ("items", "parts", "kept", "nothing", "pg_largeobject")
 
 

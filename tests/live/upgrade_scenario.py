@@ -7,6 +7,9 @@ from newer_servers import bin_dir
 from processes import run
 from waiting import ask, until
 
+# PostgreSQL 17.12 gives each new column the option pg_attver, which 18.6 cannot restore.
+CLEAR_COLUMN_OPTIONS = "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384"
+
 
 class UpgradeScenario(LayoutScenario):
     def upgrade(self, *words, node=None):

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from newer_servers import bin_dir
 from processes import run
 from scenario import main
-from upgrade_scenario import UpgradeScenario
+from upgrade_scenario import CLEAR_COLUMN_OPTIONS, UpgradeScenario
 from waiting import until
 
 
@@ -242,6 +242,7 @@ class Nineteen(Site):
         node.sql("CREATE DATABASE names ENCODING 'UTF8' TEMPLATE template0", 30)
         self.sql_in(node, "names", "CREATE TABLE people (name text COLLATE pg_c_utf8);"
                                    " CREATE UNIQUE INDEX by_lower_name ON people (lower(name))")
+        self.sql_in(node, "names", CLEAR_COLUMN_OPTIONS)
         warnings = self.to(19, "--check").expect(0).json["nodes"][0]["warnings"]
         self.assertRegex(str(warnings), "pg_upgrade: [^']*new version of Unicode[^']*names[^']*by_lower_name")
 
