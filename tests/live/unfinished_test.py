@@ -173,6 +173,7 @@ class Unstartable(Scenario):
     def test_invalid_configuration_is_no_reason_to_rebuild(self):
         """It fails before the server logs its start, so the log still ends with an earlier recovery's failure."""
         self.stop_with_wrong_history()
+        self.start_by_command()
         self.cluster.start_agents(self.standby)
         until("a failed recovery", lambda: "not a child of this server" in self.standby.log())
         self.cluster.end_agents(self.standby)

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
+
 #include "model/json_reader.hpp"
 #include "os/files.hpp"
 #include "os/host.hpp"
@@ -51,6 +53,13 @@ Result<void> remove_from_auto_conf(const std::string& directory, const std::stri
     const auto text = read_file(path);
     if (!text) return fail(text.error());
     return write_file(path, without_parameters(text->value_or(""), {name}));
+}
+
+bool is_written_later(const std::string& file, const std::string& other) {
+    std::error_code unknown, other_unknown;
+    const auto written = std::filesystem::last_write_time(file, unknown);
+    const auto other_written = std::filesystem::last_write_time(other, other_unknown);
+    return !unknown && !other_unknown && written > other_written;
 }
 
 }  // namespace
@@ -325,12 +334,23 @@ asio::awaitable<Result<void>> DataDirectory::remove_operation() {
     return call({.as_ourselves = true}, server::remove_operation, state_dir_);
 }
 asio::awaitable<Result<std::string>> DataDirectory::log_tail() {
-    return call({.as_ourselves = server_log_.empty()}, server::log_tail, server_log_.empty() ? own_log() : server_log_);
+    // A start command that runs as root does not get the user's log, and may hand ours down to the server.
+    auto is_own = server_log_.empty();
+    if (!is_own) {
+        const auto is_newer = co_await call({.as_ourselves = true}, is_written_later, own_log(), server_log_);
+        is_own = is_newer.value_or(false);
+    }
+    const auto path = is_own ? own_log() : server_log_;
+    co_return co_await call({.as_ourselves = is_own}, server::log_tail, path);
 }
 
 asio::awaitable<std::string> DataDirectory::search_logs(std::string (*find)(const std::string& log)) {
     const auto log = co_await log_tail();
     if (auto found = find(log.value_or("")); !found.empty()) co_return found;
+    if (!server_log_.empty()) {  // ours may have only the words of a service manager
+        const auto users_log = co_await call({}, server::log_tail, server_log_);
+        if (auto found = find(users_log.value_or("")); !found.empty()) co_return found;
+    }
     const auto collected = co_await call({}, collected_log_tail, settings_.data_dir);
     co_return find(collected.value_or(""));
 }
