@@ -105,18 +105,43 @@ asio::awaitable<std::string> Rejoin::against_the_fork() {
     if (same_number && fork->timeline != survey_.timeline) reused_timeline_ = survey_.timeline;
     if (const auto kept = co_await check_wal_after_fork(); !kept) co_return kept.error().what;
 
-    const std::vector<Timeline> timelines{*survey_.timeline, fork->timeline};
-    for (const auto from : fork->beginnings()) {
-        const auto here = co_await data().read_wal(timelines, fork->segment_bytes, from, fork->lsn.value - from.value);
+    const auto is_same = co_await has_same_wal_before(*fork);
+    if (is_same.value_or(true)) co_return "";
+    if (same_number) reused_timeline_ = survey_.timeline;
+    co_return fmt::format("the servers diverged before {}, which pg_rewind cannot detect: both have a timeline {}",
+                          to_string(fork->lsn), to_string(fork->timeline));
+}
+
+// Empty: one of the two servers no longer has that WAL.
+asio::awaitable<std::optional<bool>> Rejoin::has_same_wal_before(WalEnd end) {
+    const std::vector<Timeline> timelines{*survey_.timeline, end.timeline};
+    for (const auto from : end.beginnings()) {
+        const auto here = co_await data().read_wal(timelines, end.segment_bytes, from, end.lsn.value - from.value);
         if (!here || here->empty()) continue;
-        const auto there = co_await read_wal(site_, request_.upstream, *fork, from);
-        if (!there) continue;
-        if (*there == *here) co_return "";
-        if (same_number) reused_timeline_ = survey_.timeline;
-        co_return fmt::format("the servers diverged before {}, which pg_rewind cannot detect: both have a timeline {}",
-                              to_string(fork->lsn), to_string(fork->timeline));
+        const auto there = co_await read_wal(site_, request_.upstream, end, from);
+        if (there) co_return *there == *here;
     }
-    co_return "";
+    co_return std::nullopt;
+}
+
+// Two standbys that are promoted at one position begin timelines with the same number and history file. They have the
+// same WAL before that position, and their first records differ in the time of the promotion.
+asio::awaitable<std::optional<TimelineSwitch>> Rejoin::fork_of_two_promotions() {
+    const auto by_numbers = fork_by_numbers();
+    const bool is_one_timeline =
+        by_numbers && by_numbers->timeline == survey_.timeline && by_numbers->timeline == facts_.timeline;
+    if (!is_one_timeline || history_.empty()) co_return std::nullopt;
+
+    constexpr std::uint64_t first_record_bytes = 96;  // with a page header in between
+    const auto fork = history_.back();
+    const WalEnd before{fork.timeline, fork.end, survey_.wal_segment_bytes};
+    const WalEnd after{*facts_.timeline, std::min(Lsn{fork.end.value + first_record_bytes}, by_numbers->lsn),
+                       survey_.wal_segment_bytes};
+    const auto is_same_after = co_await has_same_wal_before(after);
+    if (is_same_after.value_or(true)) co_return std::nullopt;
+    const auto is_same_before = co_await has_same_wal_before(before);
+    if (!is_same_before.value_or(false)) co_return std::nullopt;
+    co_return fork;
 }
 
 // The server is stopped by now, so the survey shows every timeline that it has received.

@@ -48,7 +48,8 @@ Done Rejoin::persist_conflict() {
 
 // WAL past the fork point must stay out of the archive: a restore could follow it in place of the new timeline.
 Detail Rejoin::archive_wal() {
-    const auto fork = co_await proven_fork();
+    auto fork = co_await proven_fork();
+    if (!fork) fork = co_await fork_of_two_promotions();
     const auto names = co_await data().unarchived_wal(fork);
     if (!names) co_return fail(names.error());
     const milliseconds budget = fork ? no_deadline : 0ms;

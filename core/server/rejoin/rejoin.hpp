@@ -49,6 +49,8 @@ class Rejoin {
     asio::awaitable<std::string> against_reattaching();
     std::optional<WalEnd> fork_by_numbers() const;
     asio::awaitable<std::string> against_the_fork();
+    asio::awaitable<std::optional<bool>> has_same_wal_before(WalEnd end);
+    asio::awaitable<std::optional<TimelineSwitch>> fork_of_two_promotions();
     Done check_wal_after_fork();
     Done mark_unusable(std::string why);
 

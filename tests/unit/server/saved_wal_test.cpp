@@ -24,9 +24,8 @@ class SavedWalTest : public test::TwoNodes {
         const auto listed = kind == "discarded" ? "" : kind + " " + paths[0] + "\n";
         EXPECT_EQ(test::get(p1.state_dir + "/saved-wal"), listed);
     }
-    // p1 cannot archive the returned segment, which p2 has, and p2 is promoted.
-    std::string fail_over_with_backlog() {
-        clone_p2();
+    // p1 cannot archive the returned segment, which p2 has, and is stopped.
+    std::string stop_with_backlog() {
         p1.ask("ALTER SYSTEM SET archive_mode = on");
         p1.stop();
         p1.start();
@@ -34,9 +33,25 @@ class SavedWalTest : public test::TwoNodes {
         p1.ask("INSERT INTO t VALUES (5)");
         p2.wait_for("SELECT max(x) FROM t", "5");
         p1.stop();
+        return segment;
+    }
+    std::string fail_over_with_backlog() {
+        clone_p2();
+        auto segment = stop_with_backlog();
         promoted(p2);
         return segment;
     }
+    void promote_p1_again() {
+        ASSERT_TRUE(loop.wait(p1.data->prepare_standby(p1.data_dir, Upstream{})));
+        p1.start();
+        promoted(p1);
+    }
+    OperationReport rejoin_with_working_archive() {
+        p1.stop();
+        EXPECT_TRUE(loop.wait(p1.data->set_parameters({{"archive_command", "cp %p ../archived-%f"}})));
+        return rejoined(p1, to(p2));
+    }
+    bool is_archived(const std::string& name) const { return exists(directory / ("archived-" + name)).value_or(false); }
 };
 
 TEST_F(SavedWalTest, AConflictIsRememberedUntilItsWalIsSaved) {
@@ -82,6 +97,35 @@ TEST_F(SavedWalTest, WalThatIsInTheArchiveAlreadyRaisesNoAlert) {
     const auto report = rejoined(p1, to(p2));
     EXPECT_NE(test::find(report, "archive_wal"), nullptr) << test::told(report);
     EXPECT_TRUE(saved("unarchived").empty());
+}
+
+TEST_F(SavedWalTest, OfTwoPromotionsAtOnePositionOnlyTheCommonWalIsArchived) {
+    const auto common = fail_over_with_backlog();
+    promote_p1_again();
+    ASSERT_EQ(test::get(p1.data_dir + "/pg_wal/00000002.history"), test::get(p2.data_dir + "/pg_wal/00000002.history"));
+    const auto abandoned = p1.ask("SELECT pg_walfile_name(pg_switch_wal() - 1)");
+
+    rejoin_with_working_archive();
+    EXPECT_TRUE(is_archived(common));
+    EXPECT_FALSE(is_archived(abandoned));
+    EXPECT_FALSE(is_archived("00000002.history"));
+    EXPECT_TRUE(saved("unarchived").empty());
+}
+
+TEST_F(SavedWalTest, WhereOneTimelineForksLaterNothingIsArchived) {
+    clone_p2();
+    p1.stop();
+    promote_p1_again();
+    const auto segment = stop_with_backlog();
+    p2.stop();
+    ASSERT_TRUE(remove_file(p2.data_dir + "/standby.signal"));
+    p2.start();
+    p1.start();
+    p1.ask("INSERT INTO t VALUES (1000)");
+
+    const auto report = rejoin_with_working_archive();
+    EXPECT_FALSE(is_archived(segment)) << test::told(report);
+    expect_row_in("unarchived", segment);
 }
 
 TEST_F(SavedWalTest, AFormerPrimaryThatOnlyFollowsArchivesToo) {
