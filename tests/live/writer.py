@@ -61,10 +61,11 @@ class Writer(threading.Thread):
 
     def lost(self, node):
         """The acknowledged rows that this node does not have."""
+        acknowledged = list(self.rows)  # before the query, for the client may still write
         if node.value("SELECT to_regclass('written')") is None:
-            return self.rows
+            return acknowledged
         there = {row[0] for row in node.sql(f"SELECT number FROM written WHERE number >= {self.first}", 20)}
-        return [row for row in self.rows if row[0] not in there]
+        return [row for row in acknowledged if row[0] not in there]
 
     def __enter__(self):
         self.start()
