@@ -14,6 +14,7 @@ namespace pgcm::server {
 namespace {
 
 constexpr auto command_grace = 2s;
+constexpr milliseconds queued_start_patience = 10s;
 
 // Without CPU time, which a walsender burns while it waits for its client, and without the postmaster, which inherits
 // the counters of every rejected connection.
@@ -40,13 +41,14 @@ LocalServer::LocalServer(DataDirectory& data, Placeholders placeholders)
 asio::awaitable<Result<int>> LocalServer::start(bool as_is, milliseconds timeout) {
     reap_ended();
     const bool by_command = !settings().commands.start.empty();
-    bool visible = true, prepares = true;
+    bool visible = true, prepares = true, is_standby = !as_is;
     if (by_command) {  // it may start a server whose directory is out of our sight, in a container say
         const auto seen = co_await data_.inspect(timeout);
         if (!seen) co_return fail(seen.error());
         if (seen->disk_stalled) co_return fail(ErrorCode::timeout, seen->message);
         visible = seen->directory_role != DataDirectoryRole::empty;
         prepares = visible || seen->rewinding;
+        is_standby = is_standby || seen->directory_role == DataDirectoryRole::standby;
     }
     if (prepares) {
         if (auto ready = co_await data_.prepare_start(); !ready) co_return fail(ready.error());
@@ -58,6 +60,8 @@ asio::awaitable<Result<int>> LocalServer::start(bool as_is, milliseconds timeout
     if (visible) {
         if (auto ready = co_await data_.prepare_recovery(); !ready) co_return fail(ready.error());
     }
+    // A primary that does not come up is replaced, which no wait may delay.
+    if (by_command && visible && is_standby) co_return co_await start_standby_by_command(timeout);
     co_return co_await launch_server(timeout);
 }
 
@@ -122,6 +126,27 @@ asio::awaitable<Result<int>> LocalServer::start_by_command(milliseconds timeout)
     co_return fail(co_await early_end(to_error(*outcome, invocation)));
 }
 
+// The command may only queue the start, or hide its failure. A standby that seems to start and exit would be rebuilt.
+asio::awaitable<Result<int>> LocalServer::start_standby_by_command(milliseconds timeout) {
+    const auto left_over = co_await data_.postmaster(0);
+    const auto stale = left_over.value_or(std::nullopt).value_or(PostmasterFile{});
+    const auto started = co_await start_by_command(timeout);
+    if (!started) co_return started;
+
+    const auto deadline = data_.clock().now() + std::min(timeout, queued_start_patience);
+    while (data_.clock().now() < deadline) {
+        const int pid = postmaster_among(server_processes(data_.directory())).value_or(0);
+        const auto read = co_await data_.postmaster(pid);
+        if (!read) co_return fail(read.error());
+        const auto file = read->value_or(PostmasterFile{});
+        const bool is_new = file.pid != stale.pid || file.started != stale.started;
+        if (!file.status.empty() && (is_new || file.pid == pid)) co_return pid;
+        co_await pause_for(5 * look_interval);
+    }
+    Error absent{ErrorCode::failed, "commands.start succeeded, but no server listens", ""};
+    co_return fail(co_await early_end(std::move(absent)));
+}
+
 asio::awaitable<Error> LocalServer::early_end(Error error) {
     auto line = co_await data_.server_error();
     if (line.empty()) {
@@ -180,7 +205,7 @@ asio::awaitable<Result<void>> LocalServer::stop_by_command(BootTime deadline, Bo
     invocation.detached_children = true;
     const auto outcome = co_await run(invocation);
     if (outcome && outcome->ok()) co_return Result<void>{};
-    const Error failed = outcome ? to_error(*outcome, invocation) : outcome.error();
+    Error failed = outcome ? to_error(*outcome, invocation) : outcome.error();
     const auto left = to_ms(known_by - data_.clock().now());
     if (failed.code == ErrorCode::interrupted || left <= 0ms) co_return fail(failed);
     if (!settings().commands.status.empty()) {
@@ -192,6 +217,9 @@ asio::awaitable<Result<void>> LocalServer::stop_by_command(BootTime deadline, Bo
     const bool seen_stopped =
         host && host->process == Process::stopped && host->directory_role != DataDirectoryRole::empty;
     if (seen_stopped) co_return Result<void>{};
+    if (host && host->directory_role == DataDirectoryRole::empty)
+        failed.hint =
+            "without a data directory, only commands.status can show that no server runs: set it on all nodes";
     co_return fail(failed);
 }
 

@@ -16,10 +16,10 @@ class LocalServer {
     LocalServer(DataDirectory& data, Placeholders placeholders);
 
     // Starts the server as its directory says or, with `as_is` false, as a standby without an upstream. Returns when it
-    // listens, or when commands.start has ended; it may not accept sessions yet. Gives back the postmaster's pid, or 0
-    // where commands.start started it where /proc does not show it. Error: refused after a pg_rewind that did not end
-    // (FACTS.md 15), or while a process of the server lives; failed, with the server's last words, when it ended at
-    // once; timeout.
+    // listens, or when commands.start has ended for a primary; it may not accept sessions yet. Gives back the
+    // postmaster's pid, or 0 where commands.start started it where /proc does not show it. Error: refused after a
+    // pg_rewind that did not end (FACTS.md 15), or while a process of the server lives; failed, with the server's last
+    // words, when it ended at once; timeout.
     asio::awaitable<Result<int>> start(bool as_is, milliseconds timeout);
 
     // The same after a switchover: a server that was shut down as a primary a moment ago becomes a standby of its
@@ -51,6 +51,7 @@ class LocalServer {
     asio::awaitable<Result<int>> launch_server(milliseconds timeout);
     asio::awaitable<Result<int>> start_built_in(milliseconds timeout);
     asio::awaitable<Result<int>> start_by_command(milliseconds timeout);
+    asio::awaitable<Result<int>> start_standby_by_command(milliseconds timeout);
     // The command ends by `deadline`. After one that failed, it is known by `known_by` whether the server runs.
     asio::awaitable<Result<void>> stop_by_command(BootTime deadline, BootTime known_by, milliseconds grace);
     asio::awaitable<void> shut_down_while_writing(milliseconds interval);

@@ -140,16 +140,19 @@ class Outlived(Scenario):
 class Unstartable(Scenario):
     options = {"nodes": 2, "sync": False}
 
-    def stop_with_wrong_history(self):
-        """A timeline's history file that does not fit: each start ends with "not a child of this server's history"."""
+    def stop_standby(self):
         self.primary = self.cluster.settle()
         self.standby = next(node for node in self.cluster if node is not self.primary)
         self.cluster.end_agents(self.standby)
         self.cluster.stop_server(self.standby)
+
+    def stop_with_wrong_history(self):
+        """A timeline's history file that does not fit: each start ends with "not a child of this server's history"."""
+        self.stop_standby()
         (self.standby.data / "pg_wal" / "00000002.history").write_text("1\t0/1000000\tof another server\n")
 
-    def start_by_command(self):
-        start = [f"{self.cluster.bin_dir}/pg_ctl", "start", "--wait", "-D", "{data_dir}"]
+    def start_by_command(self, *wrapper):
+        start = [*wrapper, f"{self.cluster.bin_dir}/pg_ctl", "start", "--wait", "-D", "{data_dir}"]
         if self.cluster.owner != self.cluster.base.owner():
             start = ["runuser", "-u", self.cluster.owner, "--", *start]
         self.cluster.configure({"commands.start": json.dumps(start)}, [self.standby])
@@ -169,6 +172,20 @@ class Unstartable(Scenario):
         self.stop_with_wrong_history()
         self.start_by_command()
         self.assert_rebuilt_after_three_starts()
+
+    def test_also_if_the_start_command_hides_the_failure(self):
+        self.stop_with_wrong_history()
+        self.start_by_command("sh", "-c", '"$@"; true', "sh")
+        self.assert_rebuilt_after_three_starts()
+
+    def test_a_start_that_is_only_queued_is_no_reason_to_rebuild(self):
+        """As by `systemctl start --no-block`."""
+        self.stop_standby()
+        self.start_by_command("sh", "-c", '(sleep 4; "$@") &', "sh")
+        self.cluster.start_agents(self.standby)
+        self.assertIs(self.cluster.healthy(), self.primary)
+        self.assertEqual(self.standby.log().count('action="start" step="begins"'), 1, self.standby.log())
+        self.assertNotIn('action="rejoin"', self.standby.log())
 
     def test_invalid_configuration_is_no_reason_to_rebuild(self):
         """It fails before the server logs its start, so the log still ends with an earlier recovery's failure."""
