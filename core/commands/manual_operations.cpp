@@ -10,7 +10,6 @@
 #include "commands/forced_commits.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/membership/recovery.hpp"
-#include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
 #include "failover/readiness.hpp"
 #include "failover/sync_names.hpp"
@@ -180,13 +179,6 @@ class Command {
         co_return co_await let_commit_alone(config_, site);
     }
 
-    // Under promises a primary with a lower term than its predecessor counts as superseded, and is fenced.
-    Term forced_term() const {
-        const auto state = known();
-        const bool succeeds_lost_primary = state.by_promises && !failover::other_primary(answer_.view);
-        return succeeds_lost_primary ? failover::highest_term(answer_.view, state, config_.policy) + 1 : 0;
-    }
-
     // Refuses, or lets the reasons stand as overridden.
     Result<void> weigh(const NodeName& to) {
         const auto& view = answer_.view;
@@ -304,7 +296,8 @@ class Command {
 
     asio::awaitable<Result<OperationReport>> promote(server::Site& site) {
         operation::AgentHold hold(config_.state_dir, node::HoldReason::promotion);
-        if (forced_term() != 0 && !request_.dry_run) {
+        const auto term = [this] { return failover::forced_term(answer_.view, known(), config_.policy); };
+        if (term() != 0 && !request_.dry_run) {
             const auto suspended = co_await hold.begin("promote", config_.command_timeout);
             if (!suspended) co_return fail(suspended.error());
             co_await look();  // the agents may have elected a primary meanwhile
@@ -312,7 +305,7 @@ class Command {
         if (request_.force && !request_.dry_run && config_.policy.has_passive_members())
             if (auto noted = node::write_site_confirmation(config_.state_dir, clock_.now()); !noted)
                 co_return fail(noted.error());
-        server::PromoteRequest promotion{local_node_.peer_slots(true), {}, node::promotion_id(), forced_term()};
+        server::PromoteRequest promotion{local_node_.peer_slots(true), {}, node::promotion_id(), term()};
         co_return co_await server::promote(site, std::move(promotion));
     }
 

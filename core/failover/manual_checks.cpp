@@ -183,6 +183,15 @@ std::optional<NodeName> other_primary(const View& view) {
     return serving.size() == 1 ? std::optional(serving.front()->node) : std::nullopt;
 }
 
+// Under promises a primary with a lower term than its predecessor counts as superseded, and is fenced. The agent may
+// begin to use them only after this promotion, so it is enough that nothing excludes them.
+Term forced_term(const View& view, const State& state, const Policy& policy) {
+    auto promising = state;
+    promising.by_promises = true;
+    if (other_primary(view) || !(state.by_promises || elects_by_promises(promising, view, policy))) return 0;
+    return highest_term(view, promising, policy) + 1;
+}
+
 Reasons against_promotion(const View& view, const State& state, const Policy& policy) {
     const auto* local = view.local_node();
     if (local == nullptr) return {{Rule::no_local_node, {}, {}}};

@@ -22,6 +22,9 @@ milliseconds switchover_patience(const Policy& policy);
 // For how long after its word, at most. Under votes nothing is at stake when it comes back as a standby meanwhile.
 milliseconds promotion_patience(const Policy& policy);
 
+// The term for the marker of a promotion without a lease. 0: none.
+Term forced_term(const View& view, const State& state, const Policy& policy);
+
 // Empty: nothing. The timers of watch are not judged, for a person has waited long enough.
 Reasons against_promotion(const View& view, const State& state, const Policy& policy);
 // `to` is the primary that the local node shall follow as a standby.

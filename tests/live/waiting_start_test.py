@@ -87,7 +87,6 @@ class DeadPrimary(WithBatchJob):
 
         run(*chosen.in_network(pg_ctl, "promote", "--no-wait", "-D", chosen.data)).expect(0)
         until("both admit logins", lambda: [chosen.role(), other.role()] == ["standby", "standby"])
-        until("the alert", lambda: 'code="election_blocked"' in chosen.log())
         self.cluster.pgcm(chosen, "promote", "--force", "--yes").expect(0)
         until("the other follows", lambda: self.cluster.streaming(chosen) == [other.name])
         chosen.sql("INSERT INTO kept VALUES (43)", 30)

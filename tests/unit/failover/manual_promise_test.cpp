@@ -24,6 +24,23 @@ TEST_F(ManualPromise, ForbidsAnEarlierPrimary) {
     EXPECT_EQ(refusals(), std::vector{Rule::promises_to_candidate});
 }
 
+TEST_F(ManualPromise, AForcedPromotionOutranksAllTermsUnlessPromisesAreExcluded) {
+    says("c", "promises above=7");
+    EXPECT_EQ(forced_term(view, state, policy), 0U) << "beside a primary";
+    lose(a(), Reach::silent);
+    EXPECT_EQ(forced_term(view, state, policy), 8U);
+
+    state.by_promises = false;  // as for a moment after a join
+    b().mark.reset();
+    state.follows.reset();
+    EXPECT_EQ(forced_term(view, state, policy), 8U);
+
+    says("c", "");
+    EXPECT_EQ(forced_term(view, state, policy), 0U);
+    state.by_promises = true;
+    EXPECT_EQ(forced_term(view, state, policy), 6U);
+}
+
 TEST_F(ManualPromise, AllowsAPrimaryOfThePromisedTerm) {
     state.promise = promise(7, "a");
     make_primary(a(), later_mark);
