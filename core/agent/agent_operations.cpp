@@ -6,6 +6,7 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include "agent/agent.hpp"
+#include "failover/starting_standby.hpp"
 #include "model/assert.hpp"
 #include "output/words.hpp"
 
@@ -187,6 +188,12 @@ asio::awaitable<void> Agent::look_at_host(bool at_directory) {
 asio::awaitable<LocalHost> Agent::inspect() {
     auto host = co_await local_node_->inspect();
     if (around_.guard != nullptr) around_.guard->watch(local_node_->data().directory());
+    if (!last_view_ || !failover::needs_wal_end(*last_view_, failover_.state(), config_.policy)) co_return host;
+
+    if (const auto files = co_await local_node_->data().inspect_starting_standby())
+        host.starting = *files;
+    else if (host.message.empty())
+        host.message = files.error().what;
     co_return host;
 }
 

@@ -22,7 +22,7 @@ inline constexpr std::string_view lost_conflict = "conflict";
 // The value of a follow() where both standbys have WAL of the same promotion, and the other one has no less.
 inline constexpr std::string_view has_no_less = "has_no_less";
 
-// The value of a follow() of a standby that admits no login yet.
+// The value of a follow() or a detach() of a standby that admits no login yet.
 inline constexpr std::string_view before_login = "before_login";
 
 // The sqlstate of a server that starts up or shuts down. That ends by itself, unlike a full server's rejections.

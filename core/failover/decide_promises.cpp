@@ -13,6 +13,7 @@
 #include "failover/promises.hpp"
 #include "failover/repair.hpp"
 #include "failover/sickness.hpp"
+#include "failover/starting_standby.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
 
@@ -86,7 +87,7 @@ bool has_cut_stream(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto* candidate = policy.find(state.promise->to);
     const bool turned = candidate != nullptr && points_at(local, *candidate);
-    return state.cut_for == state.promise->term && (local.detached || turned || awaits_new_source(view, state));
+    return state.cut_for == state.promise->term && (turned || receives_nothing(view, state, policy));
 }
 
 // The standby can go on with the candidate's WAL at once: both have that of one promotion, and the candidate no less.
@@ -103,14 +104,16 @@ bool can_turn(const DecisionContext& context, const NodeName& to) {
 
 // No commit that this node has acknowledged lies beyond it; empty: not known.
 std::optional<Progress> vouched_for(const DecisionContext& context) {
-    if (awaits_new_source(context.view, context.state)) return context.view.host->acknowledged;
-    return progress_of(context.local, context.state);
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (awaits_new_source(view, state)) return view.host->acknowledged;
+    return local.reach == Reach::accepting ? progress_of(local, state) : progress_on_disk(view, state, policy);
 }
 
 // Without the term of the local WAL, only the position on a timeline of the same number can be compared.
 bool has_no_less_wal(const DecisionContext& context, const Observation& candidate, const Progress& reached) {
-    const auto& local = context.local;
+    const auto& [view, state, policy, local, serving, decision] = context;
     if (const auto own = vouched_for(context)) return reached >= *own;
+    if (local.reach != Reach::accepting) return !may_be_ahead_of(candidate, view, state, policy);
     return candidate.timeline == local.timeline && reached.lsn >= position(local);
 }
 
@@ -376,6 +379,21 @@ void give_promise(DecisionContext& context, const Promise& promise) {
     context.decision.promises = promise;
 }
 
+// Only a standby that asks for promises publishes how far its WAL goes.
+bool may_have_candidate_with(const Progress& limit, const DecisionContext& context) {
+    return std::ranges::any_of(context.view.nodes, [&](const Observation& node) {
+        const auto reached = word_of(node.node, context.view, context.policy).value_or(Word{}).reached;
+        return accepts_as(Role::standby, node) && (!reached || reached >= limit);
+    });
+}
+
+void abstain(DecisionContext& context, const std::optional<Progress>& limit) {
+    Facts facts;
+    if (limit) facts = {{"term", std::int64_t{limit->term}}, {"lsn", to_string(limit->lsn)}};
+    context.say(Rule::candidate_lacks_wal, context.local.node, std::move(facts));
+    context.decision.says.abstains = true;
+}
+
 // Another agent may still rely on a probe that shows this node as a standby. If the new timeline reached its own server
 // through a cascade, that would win its election and become a second primary.
 bool announces_promotion(const DecisionContext& context) {
@@ -397,16 +415,25 @@ void promise_without_data(DecisionContext& context) {
     context.decision.says.misses = limit.has_value();
     if (const auto asks = limit ? best_asking(context) : std::nullopt) return give_promise(context, asks->promise);
 
-    const auto has_all = [&](const Observation& node) {
-        const auto reached = word_of(node.node, context.view, context.policy).value_or(Word{}).reached;
-        return limit && accepts_as(Role::standby, node) && (!reached || reached >= limit);
-    };
-    if (continue_repair_from_standby(context) || std::ranges::any_of(view.nodes, has_all)) return;
+    if (continue_repair_from_standby(context)) return;
+    if (!limit || !may_have_candidate_with(*limit, context)) abstain(context, limit);
+}
 
-    Facts facts;
-    if (limit) facts = {{"term", std::int64_t{limit->term}}, {"lsn", to_string(limit->lsn)}};
-    context.say(Rule::candidate_lacks_wal, local.node, std::move(facts));
-    context.decision.says.abstains = true;
+bool promise_before_login(DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (waits_for_forgotten_promise(context, *state.no_primary_since) || !view.host->starting) return false;
+
+    context.decision.says.misses = true;
+    if (const auto asks = best_asking(context)) return give_promise(context, asks->promise), true;
+
+    const auto limit = vouched_for(context);
+    if (limit && decision.says.promise && !has_cut_stream(context)) {
+        context.say(Rule::promises_to_candidate, state.promise->to, {{"term", std::int64_t{state.promise->term}}});
+        context.act(ActionKind::detach, local.node, std::string{before_login});
+        return true;
+    }
+    if (!limit || !may_have_candidate_with(*limit, context)) abstain(context, limit);
+    return false;
 }
 
 void wish_promised(DecisionContext& context) {
@@ -422,6 +449,7 @@ void say_word(DecisionContext& context) {
     word.unelected = is_unelected(view, state, serving);
     word.promoting = !context.under_lease() && announces_promotion(context);
     word.repairing = context.under_lease() && is_under_repair(view, state);
+    word.starting = stands_in_for_server(view, state, policy);
     word.no_majority = is_without_majority(view, state, policy);
     word.stalls = state.stalls;
     if (state.promises_kept && state.record_status != RecordStatus::lost) word.record = state.sync_record;

@@ -86,6 +86,8 @@ void elect_by_promises(DecisionContext& context, bool sync_ready);
 
 // The same for a node whose data directory a repair has left unusable: it only gives promises.
 void promise_without_data(DecisionContext& context);
+// And for a standby that admits no login yet. Returns true if it gives a promise now, or ends its stream for one.
+bool promise_before_login(DecisionContext& context);
 // Until when an election waits for a last primary that may only be stalled or cut off; empty: it does not
 // (contact.cpp).
 std::optional<BootTime> primary_expected_until(const DecisionContext& context);

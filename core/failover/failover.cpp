@@ -9,6 +9,7 @@
 #include "failover/service.hpp"
 #include "failover/sites.hpp"
 #include "failover/standby_repair.hpp"
+#include "failover/starting_standby.hpp"
 #include "failover/update_state.hpp"
 
 namespace pgcm::failover {
@@ -216,7 +217,7 @@ void Failover::turn(const Input& input, std::string cause, Output& out) {
     }
     look_again_at_ = turn.decision.look_again_at;
     // A proxy vote takes several probes to renew, and must not expire in between.
-    if (said_.repairing || said_.proxy_request)
+    if (said_.repairing || said_.starting || said_.proxy_request)
         look_again_at_ = std::min(look_again_at_.value_or(BootTime::max()), now + policy_.scan_period / 4);
     if (look_again_at_) look_again_at_ = std::max<BootTime>(*look_again_at_, now + 1ms);
     // What the others had received before the primary was lost tells nothing.
@@ -292,6 +293,7 @@ void Failover::say(const Word& word, BootTime now, Output& out) {
                           status.promise,
                           status.reached.has_value(),
                           status.repairing,
+                          status.starting,
                           status.proxy_request.has_value(),
                           status.proxy_vote,
                           status.record,
@@ -324,7 +326,8 @@ bool Failover::is_ready_for(const Action& action, const View& view) {
 }
 
 bool Failover::keeps_what_binds() const {
-    return keeps_promises(stored_, state_) && stored_.promotes == state_.promotes;
+    const bool has_outdated_mark = stored_.replayed_mark && !state_.replayed_mark;
+    return keeps_promises(stored_, state_) && stored_.promotes == state_.promotes && !has_outdated_mark;
 }
 
 // --- actions
@@ -332,9 +335,10 @@ bool Failover::keeps_what_binds() const {
 // A probe of the local node from before the end of the last action does not show its outcome.
 bool Failover::is_outcome_unseen(const View& view) const {
     const auto* local = view.local_node();
-    // A rejoin may have completed the data directory, and the server may have acknowledged commits since.
-    const bool shows_old_repair = awaits_new_source(view, state_) && view.host->looked_at < acted_at_;
-    return (local != nullptr && local->asked_at < acted_at_) || shows_old_repair;
+    // A rejoin or a follow may have given the server an upstream, and it may have acknowledged commits since.
+    const bool goes_by_files = awaits_new_source(view, state_) || needs_wal_end(view, state_, policy_);
+    const bool shows_old_files = goes_by_files && view.host && view.host->looked_at < acted_at_;
+    return (local != nullptr && local->asked_at < acted_at_) || shows_old_files;
 }
 
 // A server that may still run is fenced again at once, and so is one that a later action may start. Otherwise the
@@ -388,7 +392,8 @@ void Failover::begin(Action action, BootTime now, Output& out) {
         }
         if (action.value == standby_fails) state_.standby_restarted_at = now;
         if (action.kind == ActionKind::switchover) state_.tried = TriedSwitchover{action.value, {}, {}};
-        if (action.kind == ActionKind::start || action.kind == ActionKind::start_as_standby)
+        const bool restarts = action.kind == ActionKind::detach && action.value == before_login;
+        if (action.kind == ActionKind::start || action.kind == ActionKind::start_as_standby || restarts)
             state_.local_started_at = now;
     }
     out.begin = std::move(action);

@@ -100,14 +100,14 @@ Word Failover::with_timed_items(Word word, const View& view) {
     if (word.promises && was_just_promoted(view, state_, policy_)) word.promotes = state_.asked;
     word.proxy_vote = proxy_voter_.vote();
     const auto term = lease_->requested_term(view.at);
-    const auto is_other_repairing = [&](const Observation& node) {
-        return node.node != view.local && is_repairing(node, view, policy_);
+    const auto votes_by_proxy = [&](const Observation& node) {
+        return node.node != view.local && offers_proxy_vote(node, view, policy_);
     };
     if (!term) return word;
 
     // The last request stands until it expires: a standby may stop its server because of a probe that showed it.
     const auto& last = said_.proxy_request;
-    if (std::ranges::any_of(view.nodes, is_other_repairing))
+    if (std::ranges::any_of(view.nodes, votes_by_proxy))
         word.proxy_request = proxy_requests_.make(*term, view.at, policy_);
     else if (last && view.at < BootTime{last->at} + policy_.lease_ttl)
         word.proxy_request = last;

@@ -4,6 +4,7 @@
 
 #include "failover/elect.hpp"
 #include "failover/repair.hpp"
+#include "failover/starting_standby.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
 
@@ -98,8 +99,9 @@ bool elects_by_promises(const State& before, const View& view, const Policy& pol
     // Who does not know which promotion its WAL is of could promise nothing; so a primary gets its mark first.
     const auto* local = view.local_node();
     const bool knows = local != nullptr && progress_of(*local, before);
-    // An interrupted repair leaves no server to ask, but the others may need this node's promise.
-    return before.by_promises || ((all || told) && knows) || (told && awaits_new_source(view, before));
+    // An interrupted repair or a long start leaves no server to ask, but the others may need this node's promise.
+    const bool has_no_server = awaits_new_source(view, before) || stands_in_for_server(view, before, policy);
+    return before.by_promises || ((all || told) && knows) || (told && has_no_server);
 }
 
 void record_promise(State& state, const Promise& promise) {
@@ -171,12 +173,16 @@ static bool has_timeline_of_promotion(const Observation& local, const Observatio
     return local.timeline == candidate.timeline && (is_announced || term_of(candidate) == term);
 }
 
+bool receives_nothing(const View& view, const State& state, const Policy& policy) {
+    return view.local_node()->detached || awaits_new_source(view, state) || was_started_detached(view, state, policy);
+}
+
 void note_candidate(State& state, const View& view, const Policy& policy) {
     const auto* local = view.local_node();
     const auto* candidate = state.promise ? policy.find(state.promise->to) : nullptr;
     if (candidate == nullptr || local == nullptr) return;
     const bool receives = receives_from(*local, *candidate);
-    if (local->detached || receives || awaits_new_source(view, state)) state.cut_for = state.promise->term;
+    if (receives || receives_nothing(view, state, policy)) state.cut_for = state.promise->term;
     const auto word = word_of(candidate->name, view, policy);
     const auto* there = view.find(candidate->name);
     // It may have followed another primary before, and has WAL of a new timeline now.

@@ -39,6 +39,8 @@ std::optional<Progress> progress_of(const Observation& local, const State& state
 void note_upstream(State& state, const Observation& local, const Observation& primary, const Policy& policy);
 // The same for the WAL that comes from the candidate once that is promoted.
 void note_candidate(State& state, const View& view, const Policy& policy);
+// The local node is proven to have no stream of WAL.
+bool receives_nothing(const View& view, const State& state, const Policy& policy);
 // The local standby may get WAL from the last primary. If that is of another promotion than its own, on a timeline of
 // the same number, the timeline no longer tells the term.
 void forget_term_of_reused_timeline(State& state);

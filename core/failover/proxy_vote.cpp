@@ -6,6 +6,7 @@
 #include "failover/promises.hpp"
 #include "failover/repair.hpp"
 #include "failover/rules.hpp"
+#include "failover/starting_standby.hpp"
 
 namespace pgcm::failover {
 namespace {
@@ -54,7 +55,8 @@ std::optional<NodeName> counting_holder(const Observation& server) {
 bool ProxyVoter::track_lock(const View& view, const State& state, const Policy& policy) {
     const auto& local = *view.local_node();
     const bool has_own_lease = view.lease && view.lease->valid_until > view.at;
-    const bool closed = admits_no_session(local) && is_under_repair(view, state) && !has_own_lease;
+    const bool has_proxy = is_under_repair(view, state) || is_starting(view, state, policy);
+    const bool closed = admits_no_session(local) && has_proxy && !has_own_lease;
 
     // In a gap of lease.ttl between two probes, another agent's lock could have become a vote.
     const bool has_gap = !checked_at_ || local.asked_at - *checked_at_ >= policy.lease_ttl;
@@ -91,7 +93,10 @@ std::optional<ProxyVote> ProxyVoter::choose(const View& view, const State& state
         const bool is_promised = state.promise == Promise{term, node.node} || (is_primary && term_of(node) == term);
         if (state.by_promises && is_promised && term > holder_term_) return asked;
 
-        const bool may_take = is_free && !chosen && node.reach == Reach::accepting;
+        // A starting standby may be the better candidate in a moment.
+        const bool lacks_wal =
+            !is_primary && !is_under_repair(view, state) && may_be_ahead_of(node, view, state, policy);
+        const bool may_take = is_free && !chosen && node.reach == Reach::accepting && !lacks_wal;
         if (may_take || (node.node == holder_ && !is_free)) chosen = asked;
     }
     return chosen;
@@ -153,8 +158,13 @@ bool is_repairing(const Observation& node, const View& view, const Policy& polic
     return word_of(node.node, view, policy).value_or(Word{}).repairing;
 }
 
+bool offers_proxy_vote(const Observation& node, const View& view, const Policy& policy) {
+    const auto word = word_of(node.node, view, policy).value_or(Word{});
+    return word.repairing || word.starting;
+}
+
 bool can_vote(const Observation& voter, const View& view, const Policy& policy) {
-    return voter.reach == Reach::accepting || is_repairing(voter, view, policy);
+    return voter.reach == Reach::accepting || offers_proxy_vote(voter, view, policy);
 }
 
 bool majority_can_vote(const View& view, const Policy& policy) {

@@ -1,6 +1,6 @@
 #pragma once
-// The vote of a node whose server is down for a repair (PROTOCOL.md, "A node under repair"). Its agent gives it in the
-// status message, in place of the advisory lock.
+// The vote of a node whose server is down for a repair, or takes long to start (PROTOCOL.md, "A node under repair").
+// Its agent gives it in the status message, in place of the advisory lock.
 #include <deque>
 
 #include "model/state.hpp"
@@ -47,6 +47,8 @@ void show_proxy_votes(View& view, const Policy& policy, const std::optional<Prox
 
 // The agent of this other node reports that it is under repair.
 bool is_repairing(const Observation& node, const View& view, const Policy& policy);
+// Or that its standby admits no login yet.
+bool offers_proxy_vote(const Observation& node, const View& view, const Policy& policy);
 // Its server accepts connections, or its agent votes in its place.
 bool can_vote(const Observation& voter, const View& view, const Policy& policy);
 bool majority_can_vote(const View& view, const Policy& policy);

@@ -170,14 +170,15 @@ std::optional<NodeName> cut_off_holder(const View& view, const Policy& policy) {
 std::optional<Alert> assess_election(const View& view, const Policy& policy) {
     if (!primaries(view, cluster_system(view)).empty()) return std::nullopt;
 
-    const Observation* best = nullptr;
+    const Observation *best = nullptr, *starting = nullptr;
     std::int64_t able = 0;
     for (const auto& node : view.nodes) {
-        const bool abstains = word_of(node.node, view, policy).value_or(Word{}).abstains;
+        const auto word = word_of(node.node, view, policy).value_or(Word{});
+        if (word.abstains && word.starting) starting = &node;
         const bool is_promotable = !policy.find(node.node)->nofailover;
         // A server that is starting or being repaired takes part soon.
         const bool takes_part = can_vote(node, view, policy) || node.reach == Reach::rejecting;
-        if (takes_part && !abstains && (is_promotable || counts_nodes(policy))) ++able;
+        if (takes_part && !word.abstains && (is_promotable || counts_nodes(policy))) ++able;
 
         const bool is_candidate = accepts_as(Role::standby, node) && is_promotable;
         if (is_candidate && (best == nullptr || better(node, *best, policy))) best = &node;
@@ -190,6 +191,7 @@ std::optional<Alert> assess_election(const View& view, const Policy& policy) {
 
     Facts facts{{"able", able}, {"needed", needed}};
     if (const auto holder = cut_off_holder(view, policy)) facts.push_back({"holder", holder->str()});
+    if (starting != nullptr) facts.push_back({"starting", starting->node.str()});
     return Alert{AlertCode::election_blocked, Severity::critical, best->node, std::move(facts)};
 }
 

@@ -1,5 +1,7 @@
-// A standby is started without an upstream, but may admit no login until it gets more WAL (PROTOCOL.md, "A server that
-// is stuck").
+// A standby is started without an upstream, but may admit no login until it gets more WAL (PROTOCOL.md, "A standby that
+// admits no login").
+#include "failover/starting_standby.hpp"
+
 #include <algorithm>
 
 #include "failover/decide.hpp"
@@ -14,16 +16,28 @@ namespace {
 // Most starts are over sooner.
 constexpr milliseconds start_patience = 3s;
 
-bool is_starting_standby(const DecisionContext& context) {
-    const auto& [view, state, policy, local, serving, decision] = context;
+bool is_starting_standby(const View& view, const State& state, const Policy& policy) {
+    const auto& local = *view.local_node();
     const auto& host = view.host;
     if (!policy.managed || local.sqlstate != cannot_connect_now || reports_shutdown(local)) return false;
-    return host && host->looked_at >= context.down_since() && host->process == Process::running &&
+    return host && host->looked_at >= state.local_down_since.value_or(view.at) && host->process == Process::running &&
            host->directory_role == DataDirectoryRole::standby && !host->rewinding && !host->disk_stalled;
 }
 
-// A cascaded standby acknowledges nothing, so this stream breaks no promise. But that source may be promoted, and its
-// next timeline must not be taken for one that this node expects (PROTOCOL.md, "A reused timeline number").
+// An action may change both the upstream and the WAL.
+std::optional<StartingStandby> files_of_standby(const View& view, const State& state, const Policy& policy) {
+    return !state.operation && is_starting_standby(view, state, policy) ? view.host->starting : std::nullopt;
+}
+
+// Any other standby may yet be promoted with a lower term. And a promise that counts needs no stream.
+bool promise_excludes(const Observation& source, const DecisionContext& context) {
+    const auto& [view, state, policy, local, serving, decision] = context;
+    if (!state.promise || state.promise->term <= bound_by_wal(state)) return false;
+    return source.node != state.promise->to || progress_on_disk(view, state, policy);
+}
+
+// That source may be promoted, and its next timeline must not be taken for one that this node expects (PROTOCOL.md, "A
+// reused timeline number").
 const Observation* best_standby(const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     if (!serving.empty() || state.promotes || policy.find_copy(local.node) != nullptr) return nullptr;
@@ -31,15 +45,36 @@ const Observation* best_standby(const DecisionContext& context) {
     const Observation* best = nullptr;
     for (const auto& node : view.nodes) {
         if (!accepts_as(Role::standby, node) || other_system(node, view.host->system_identifier)) continue;
+        if (promise_excludes(node, context)) continue;
         if (best == nullptr || better(node, *best, policy)) best = &node;
     }
     const bool expects_later_timeline = best != nullptr && state.follows && state.follows->timeline > best->timeline;
     return expects_later_timeline ? nullptr : best;
 }
 
-bool serves_local(const Observation& source, const DecisionContext& context) {
+bool serves(const Observation& source, const Observation& standby) {
     return source.replicas &&
-           std::ranges::count(*source.replicas, application_name(context.local.node), &Replica::application_name) > 0;
+           std::ranges::count(*source.replicas, application_name(standby.node), &Replica::application_name) > 0;
+}
+
+// The standby that the local one streams from on the same timeline. Their WAL was compared before that began.
+const Observation* source_of_cascade(const View& view) {
+    if (!view.host || !view.host->starting) return nullptr;
+
+    const auto source = std::ranges::find_if(view.nodes, [&](const Observation& node) {
+        return node.timeline == view.host->starting->wal_end.timeline && term_of(node) &&
+               serves(node, *view.local_node());
+    });
+    return source != view.nodes.end() ? &*source : nullptr;
+}
+
+bool has_replayed_timeline_of(const Observation& primary, const Observation& standby) {
+    if (!term_of(primary) || !primary.history || !primary.replicas) return false;
+
+    const auto began_at = primary.history->empty() ? Lsn{} : primary.history->back().end;
+    return std::ranges::any_of(*primary.replicas, [&](const Replica& replica) {
+        return replica.application_name == application_name(standby.node) && replica.replayed > began_at;
+    });
 }
 
 // A primary on an older timeline may lack commits that this node has.
@@ -50,15 +85,69 @@ bool is_older(const Observation& primary, const DecisionContext& context) {
 
 }  // namespace
 
+bool is_starting(const View& view, const State& state, const Policy& policy) {
+    const bool may_restart =
+        state.operation == name_of(ActionKind::follow) || state.operation == name_of(ActionKind::detach);
+    return state.local_down_since && (may_restart || is_starting_standby(view, state, policy));
+}
+
+bool stands_in_for_server(const View& view, const State& state, const Policy& policy) {
+    if (policy.quorum != Quorum::majority || !is_starting(view, state, policy)) return false;
+    return policy.find_copy(*view.local) == nullptr && view.at >= *state.local_down_since + start_patience;
+}
+
+bool needs_wal_end(const View& view, const State& state, const Policy& policy) {
+    return state.no_primary_since && stands_in_for_server(view, state, policy);
+}
+
+void note_replayed_mark(State& state, const View& view, const std::vector<const Observation*>& serving) {
+    const auto* local = view.local_node();
+    if (!state.by_promises || local == nullptr) return;
+
+    if (term_of(*local))
+        state.replayed_mark = local->mark;
+    else if (serving.size() == 1 && has_replayed_timeline_of(*serving.front(), *local))
+        state.replayed_mark = serving.front()->mark;
+    else if (const auto* source = source_of_cascade(view))
+        state.replayed_mark = source->mark;
+    // A rejoin may put that timeline in the place of this one.
+    if (other_mark(state.replayed_mark, state.last_mark)) state.replayed_mark.reset();
+}
+
+// A timeline that was only expected may have come from another promotion, and the marker in it cannot be read now.
+std::optional<Progress> progress_on_disk(const View& view, const State& state, const Policy& policy) {
+    const auto files = files_of_standby(view, state, policy);
+    const auto& mark = state.replayed_mark;
+    if (!files || !mark || mark->timeline != files->wal_end.timeline) return std::nullopt;
+    return Progress{mark->term, files->wal_end.end};
+}
+
+// A server that somebody else has started may still use a primary_conninfo that is no longer in its files.
+bool was_started_detached(const View& view, const State& state, const Policy& policy) {
+    const auto files = files_of_standby(view, state, policy);
+    return files && !files->has_upstream && state.local_started_at && view.host->looked_at > *state.local_started_at;
+}
+
+bool may_be_ahead_of(const Observation& standby, const View& view, const State& state, const Policy& policy) {
+    const auto files = files_of_standby(view, state, policy);
+    const TimelineSwitch reached{standby.timeline.value_or(Timeline{}), position(standby).value_or(Lsn{})};
+    return !files || reached < files->wal_end;
+}
+
 void supply_starting_standby(DecisionContext& context, const Observation* primary) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!is_starting_standby(context)) return;
+    if (!is_starting_standby(view, state, policy)) return;
+    if (state.by_promises && needs_wal_end(view, state, policy) && promise_before_login(context)) return;
+
     const auto* source = primary != nullptr ? primary : best_standby(context);
     if (source == nullptr || other_system(*source, view.host->system_identifier)) return;
-    if (serves_local(*source, context)) return;
+    if (serves(*source, local)) return;
     if (primary != nullptr && (is_older(*primary, context) || (state.by_promises && !term_of(*primary)))) return;
 
-    const auto due_at = std::max(context.down_since(), state.local_started_at.value_or(BootTime{})) + start_patience;
+    auto due_at = std::max(context.down_since(), state.local_started_at.value_or(BootTime{})) + start_patience;
+    // A candidate may ask for its promise meanwhile, which is faster.
+    if (state.by_promises && state.no_primary_since)
+        due_at = std::max(due_at, *state.no_primary_since) + start_patience;
     if (view.at < due_at) return context.look_again(due_at);
     if (state.parted_from != source->node)
         return context.act(ActionKind::follow, source->node, std::string{before_login});

@@ -9,6 +9,7 @@
 #include "failover/sickness.hpp"
 #include "failover/sites.hpp"
 #include "failover/standby_repair.hpp"
+#include "failover/starting_standby.hpp"
 #include "failover/stuck_server.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
@@ -295,6 +296,7 @@ State update_state(const State& before, const View& view, const Policy& policy) 
     if (serving.size() == 1) learn_from_primary(state, *serving.front(), view, policy);
     if (const auto* local = view.local_node(); local != nullptr && serving.size() == 1)
         note_upstream(state, *local, *serving.front(), policy);
+    note_replayed_mark(state, view, serving);
     note_repoint(state, view, policy);
     if (serving.size() == 1) drop_obsolete_promises(state, view, *serving.front(), policy);
     track_sync_record(state, view, policy, serving.size() == 1 ? serving.front() : nullptr);
@@ -347,6 +349,7 @@ State durable_part(const State& state) {
     kept.promise_is_final = state.promise_is_final;
     kept.asked = state.asked;
     kept.follows = state.follows;
+    kept.replayed_mark = state.replayed_mark;
     kept.promotes = state.promotes;
     if (kept.promotes) kept.promotes->only_planned = false;
     if (kept.tried) kept.tried->ended_at.reset();

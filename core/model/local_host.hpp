@@ -15,6 +15,13 @@ enum class DataDirectoryRole { unknown, empty, primary, standby };
 
 enum class Network { unknown, up, down };
 
+// What the files of a standby show that admits no login yet.
+struct StartingStandby {
+    TimelineSwitch wal_end;     // the newest timeline in pg_wal, and the end of its last whole record
+    bool has_upstream = false;  // primary_conninfo was set before that was read, so more WAL may have arrived
+    bool operator==(const StartingStandby&) const = default;
+};
+
 struct LocalHost {
     BootTime looked_at;
     Process process = Process::unknown;
@@ -37,6 +44,7 @@ struct LocalHost {
     bool orphaned = false;                        // the postmaster is dead, and the processes that run are its backends
     std::optional<ServiceFault> service_fault{};  // of a server whose open sessions still answer
     std::optional<BootTime> site_confirmed_at{};  // when the operator last said that no other site has taken over
+    std::optional<StartingStandby> starting{};    // read only while there is no primary
     bool operator==(const LocalHost&) const = default;
 };
 

@@ -20,6 +20,7 @@ void read_flag(Word& word, std::string_view key) {
     if (key == "unelected") word.unelected = true;
     if (key == "misses_primary") word.misses = true;
     if (key == "repairing") word.repairing = true;
+    if (key == "starting") word.starting = true;
     if (key == "no_majority") word.no_majority = true;
     if (key == "abstains") word.abstains = true;
     if (key == "site_active") word.site_is_active = true;
@@ -80,6 +81,7 @@ std::string text_of(const Word& word) {
     if (word.promise) text += fmt::format(" promise={}:{}", word.promise->term, plain(word.promise->to));
     if (word.reached) text += " wal=" + to_string(*word.reached);
     if (word.repairing) text += " repairing";
+    if (word.starting) text += " starting";
     if (const auto& request = word.proxy_request)
         text += fmt::format(" proxy_request={}:{}", request->term, request->at.count());
     if (const auto& vote = word.proxy_vote)

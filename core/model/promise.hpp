@@ -88,6 +88,7 @@ struct Word {
     bool record_fails = false;  // it cannot read the sync record, or cannot write it
     std::optional<WallTime> stalls_end{};  // when its `stalls` are forgotten
     bool site_is_active = false;           // it has evidence that no other site has taken over
+    bool starting = false;                 // its standby admits no login yet, so the agent votes in its place
     bool operator==(const Word&) const = default;
 };
 

@@ -139,6 +139,10 @@ struct State {
     std::optional<BootTime> leader_seen_at;  // a primary with its lease
     bool predates_recovery = false;          // durable: the local WAL lacks the promotion of the last recovery
     bool has_lost_commits = false;           // a rejoin has found commits in it that the primary lacks
+
+    // Durable: of the last promotion whose timeline the local standby is known to have replayed from. Unlike `follows`,
+    // it is never an expectation.
+    std::optional<PromotionMark> replayed_mark;
     bool operator==(const State&) const = default;
 };
 

@@ -70,7 +70,7 @@ class LocalExecutor final : public ActionExecutor {
             case ActionKind::promote: co_return co_await promote(site, view, false);
             case ActionKind::mark: co_return co_await promote(site, view, true);
             case ActionKind::fence: co_return fail("a fence has its own times");
-            case ActionKind::detach: co_return told(co_await server::detach(site));
+            case ActionKind::detach: co_return co_await detach(site, action);
             case ActionKind::adopt: {
                 // Named: GCC 12 destroys a braced temporary among the arguments of an awaited call twice.
                 server::AdoptRequest request{*action.node, reach(*action.node), config_.find(site.node)->conninfo,
@@ -192,6 +192,13 @@ class LocalExecutor final : public ActionExecutor {
             if (before != nullptr && before->name != *action.node) request.former = reach(before->name);
         }
         co_return told(co_await server::follow(site, std::move(request)));
+    }
+
+    // Without a login, only a restart proves that the stream has ended.
+    asio::awaitable<Result<std::string>> detach(server::Site& site, const Action& action) {
+        if (action.value != failover::before_login) co_return told(co_await server::detach(site));
+        if (auto stopped = co_await stop(site); !stopped) co_return stopped;
+        co_return co_await start(site, false);
     }
 
     // In a fast shutdown the standbys receive all WAL. A sick host may not come to its end.

@@ -74,6 +74,7 @@ static void fields(JsonFields& f, Word& word) {
     f.rare("promoting", word.promoting);
     f.rare("unelected", word.unelected);
     f.rare("repairing", word.repairing);
+    f.rare("starting", word.starting);
     f.rare("proxy_request", word.proxy_request);
     f.rare("proxy_vote", word.proxy_vote);
     f.rare("no_majority", word.no_majority);
@@ -227,6 +228,7 @@ static void promise_fields(JsonFields& f, State& state) {
     f.optional("by_promises", state.by_promises);
     f.optional("promise", state.promise);
     f.rare("promise_is_final", state.promise_is_final);
+    f.rare("replayed_mark", state.replayed_mark);
     f.optional("asked", state.asked);
     f.optional("follows", state.follows);
     f.optional("promotes", state.promotes);

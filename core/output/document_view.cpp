@@ -182,6 +182,11 @@ static void fields(JsonFields& f, ServiceFault& fault) {
     f.text("message", fault.message);
 }
 
+void fields(JsonFields& f, StartingStandby& standby) {
+    f.required("wal_end", standby.wal_end);
+    f.required("has_upstream", standby.has_upstream);
+}
+
 void fields(JsonFields& f, LocalHost& host) {
     f.required("looked_age_ms", host.looked_at);
     f.required("process", host.process);
@@ -203,6 +208,7 @@ void fields(JsonFields& f, LocalHost& host) {
     f.rare("orphaned", host.orphaned);
     f.rare("service_fault", host.service_fault);
     f.rare("site_confirmed_age_ms", host.site_confirmed_at);
+    f.rare("starting", host.starting);
 }
 
 static void fields(JsonFields& f, OwnVote& vote) {

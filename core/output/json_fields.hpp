@@ -38,6 +38,7 @@ void fields(JsonFields& f, RebuildRequest& request);
 void fields(JsonFields& f, Copied& copied);
 void fields(JsonFields& f, OperationFile& file);
 void fields(JsonFields& f, TimelineSwitch& step);
+void fields(JsonFields& f, StartingStandby& standby);
 void fields(JsonFields& f, LocalHost& host);
 void fields(JsonFields& f, View& view);
 void fields(JsonFields& f, State& state);

@@ -118,8 +118,8 @@ constexpr auto rules = std::to_array<Sentence<Rule>>({
      "stopping {node|this node} is postponed, because the primary needs its vote[: {others} other votes][, {needed} "
      "needed]"},
     {Rule::candidate_lacks_wal,
-     "{node|this node} is under repair and promises nothing, because no standby is known to have all commits that it "
-     "had acknowledged[, which is WAL up to {lsn} of term {term}]"},
+     "{node|this node} is under repair or starting and promises nothing, because no standby is known to have all "
+     "commits that it had acknowledged[, which is WAL up to {lsn} of term {term}]"},
     {Rule::rejoin_source_lost, "the rejoin is abandoned, because {node|its source} is no longer the primary"},
     {Rule::repair_from_standby,
      "this node is repaired from {node|a standby}, which has the newest WAL but is never promoted"},
@@ -390,8 +390,10 @@ constexpr auto alerts = std::to_array<Sentence<AlertCode>>({
     {AlertCode::election_blocked,
      "{node|the best standby} is not promoted, because that could lose acknowledged commits: too few nodes can vouch "
      "for their WAL[, {able}][ with {needed} needed][; {holder} still renews a vote, so it is probably the primary, "
-     "and only the link to it is down]; bring the missing nodes back, or make sure that they are down, accept the loss "
-     "and run `pgcm promote --force` there"},
+     "and only the link to it is down][; {starting} admits no login yet and may have more WAL: if its recovery stands "
+     "still, choose that node, with `pg_ctl promote` first]; bring the missing nodes back, or make sure that they are "
+     "down, accept "
+     "the loss and run `pgcm promote --force` there"},
     {AlertCode::failover_impossible,
      "a failover may be impossible if the primary {node|of this cluster} is lost now[: {message}]; `pgcm elect "
      "--without {node|NODE}` explains it"},

@@ -72,6 +72,76 @@ class BatchJob(WithBatchJob):
         self.assertNotIn('action="fence"', self.primary.log())
 
 
+class SecondFault(WithBatchJob):
+    """Its agent votes and promises in the place of a server that admits no login."""
+
+    def holds_vote_of(self, node):
+        return any(vote["voter"] == node.name and (vote["valid_for_ms"] or 0) > 0 for vote in self.votes())
+
+    def reboot_until_it_votes(self, standby):
+        self.cluster.lose_host(standby)
+        until("its last vote has expired", lambda: not self.holds_vote_of(standby))
+        self.cluster.start_agents(standby)
+        self.wait_streams_closed(standby, self.primary)
+        until("its agent votes", lambda: self.holds_vote_of(standby))
+
+    def test_the_other_standby_is_lost(self):
+        closed, other = self.standbys
+        with self.application() as clients:
+            with self.batch_job():
+                self.reboot_until_it_votes(closed)
+                self.cluster.lose_host(other)
+                until("the other vote has expired", lambda: not self.holds_vote_of(other))
+                clients.wait_rows(20, self.primary)
+                self.wait_streams_closed(closed, self.primary)
+            self.primary.sql("CHECKPOINT", 30)
+            self.cluster.start_agents(other)
+        self.assertNotIn('action="fence"', self.primary.log())
+
+    def test_the_primary_is_lost(self):
+        closed, other = self.standbys
+        with self.batch_job():
+            self.reboot_until_it_votes(closed)
+            self.primary.sql("CREATE TABLE kept AS SELECT 42 AS i")
+            until("both have all WAL", lambda: 2 == self.primary.value(
+                "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn = pg_current_wal_flush_lsn()"))
+            self.cluster.lose_host(self.primary)
+        self.assert_fails_over_to(other, closed)
+
+    def test_it_returns_without_its_state_file_after_the_primary_is_lost(self):
+        closed, other = self.standbys
+        with self.batch_job():
+            self.replicate("CREATE TABLE kept AS SELECT 42 AS i")
+            self.cluster.lose_host(closed)
+            self.primary.sql("CREATE TABLE later ()")  # so that the other standby has more WAL
+            self.cluster.lose_host(self.primary)
+        (closed.state / "state.json").unlink()
+        self.cluster.start_agents(closed)
+        self.assert_fails_over_to(other, closed)
+
+    def assert_fails_over_to(self, other, closed):
+        until(lambda: f"the failover\n{closed.log()}", lambda: other.role() == "primary")
+        other.sql("INSERT INTO kept VALUES (43)", 30)
+        self.cluster.start_agents(self.primary)
+        self.assertEqual(self.cluster.healthy().sql("SELECT i FROM kept ORDER BY i"), [(42,), (43,)])
+        self.assert_kept_data(closed)
+
+    def test_the_primary_is_lost_and_only_this_standby_has_a_commit(self):
+        closed, other = self.standbys
+        self.standbys.remove(other)  # it makes no restartpoint during the job, so it can start
+        with self.batch_job():
+            self.reboot_until_it_votes(closed)
+            self.cluster.lose_host(other)
+            self.primary.sql("CREATE TABLE kept AS SELECT 42 AS i")
+            self.cluster.lose_host(self.primary)
+        self.cluster.start_agents(other)
+        until(lambda: f"the alert\n{other.log()}", lambda: f"{closed.name} admits no login" in other.log())
+        self.assertNotIn('action="promote"', other.log())
+
+        self.cluster.start_agents(self.primary)
+        self.assertEqual(self.cluster.healthy().sql("SELECT i FROM kept"), [(42,)])
+
+
 class DeadPrimary(WithBatchJob):
     def test_the_manuals_way_out(self):
         """No server admits a login, so none can vote."""

@@ -5,6 +5,7 @@
 #include "failover/decide.hpp"
 #include "failover/membership/members.hpp"
 #include "failover/membership/recovery.hpp"
+#include "failover/starting_standby.hpp"
 #include "failover/update_state.hpp"
 #include "observe.hpp"
 #include "output/document.hpp"
@@ -292,9 +293,10 @@ void Agent::tell(const failover::Turn& turn) {
                      turn.guard ? std::optional(turn.guard->kill_at) : std::nullopt);
     if (world_.telling) think(turn);
     if (world_.dice.chance(0.003)) check_repeatable(turn);
-    const auto vote = turn.decision.says.repairing
-                          ? read_word(word_in(failover_->remark()), failover_->policy().voter_names()).proxy_vote
-                          : std::nullopt;
+    const bool may_vote =
+        turn.decision.says.repairing || failover::is_starting(turn.view, turn.state, failover_->policy());
+    const auto vote =
+        may_vote ? read_word(word_in(failover_->remark()), failover_->policy().voter_names()).proxy_vote : std::nullopt;
     if (std::exchange(proxy_vote_, vote) != vote && vote) world_.voted_by_proxy(node_, number_of(vote->to));
     world_.judged(node_, turn.view, turn.decision);
     if (members_.rules && lease() == nullptr)

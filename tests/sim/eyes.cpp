@@ -2,6 +2,7 @@
 #include "agent.hpp"
 #include "failover/agent_reports.hpp"
 #include "failover/membership/change_checks.hpp"
+#include "failover/starting_standby.hpp"
 #include "failover/sync_record.hpp"
 #include "observe.hpp"
 
@@ -166,7 +167,8 @@ void Agent::looked(std::size_t target, BootTime asked, Came came, Observation se
 void Agent::look_at_host() {
     if (std::exchange(looking_at_host_, true)) return;
     const auto began = now();
-    after(4ms, [this, began] {
+    const bool reads_wal = failover::needs_wal_end(view_, failover_->state(), failover_->policy());
+    after(reads_wal ? 200ms : 4ms, [this, began, reads_wal] {
         looking_at_host_ = false;
         const auto& server = world_.server(node_);
         const auto& host = world_.host(node_);
@@ -190,6 +192,7 @@ void Agent::look_at_host() {
             seen.redo = server.shut_down || server.life % 3 == 0 ? lsn_of(0) : Lsn{};
             seen.rewinding = server.rewinding;
             if (server.rewinding) seen.acknowledged = server.acknowledged;
+            if (reads_wal) seen.starting = {{server.timeline, lsn_of(server.wal.size())}, server.upstream.has_value()};
         }
         learn(failover::HostSeen{});
     });

@@ -100,6 +100,7 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
             if (!action.value.empty()) return follow(number_of(*action.node), false, done);
             return check_upstream(number_of(*action.node), world_.setting.follow_takes, done);
         case ActionKind::detach:
+            if (action.value == failover::before_login) return restart_detached(std::move(done));
             return step(8ms, [this, done] {
                 auto& server = world_.server(node_);
                 if (server.state != ServerState::up || server.primary) return done(&failed);
@@ -172,6 +173,13 @@ void Agent::follow_before_login(int to, const std::function<void(const Error*)>&
             step(error == nullptr ? 1s : 0s, [done, error] { done(error); });
         });
     });
+}
+
+void Agent::restart_detached(std::function<void(const Error*)> done) {
+    world_.stop_server(node_, false, mine(of_this_work([this, done = std::move(done)] {
+                           world_.server(node_).upstream.reset();
+                           start_server(true, done);
+                       })));
 }
 
 void Agent::follow(int to, bool compares, const std::function<void(const Error*)>& done) {

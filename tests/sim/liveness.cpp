@@ -84,14 +84,23 @@ bool World::could_lose_commit() const {
     for (int i = 0; i < nodes(); ++i)
         if (!host(i).abandoned && !server(i).rewinding && is_voter(members, i)) intact.push_back(&server(i));
 
-    // Only a writer can end the start of such a standby, which meanwhile neither votes nor promises.
+    // Only a writer can end the start of such a standby, which cannot be a candidate until then.
     const auto never_opens = [&](const Server* s) {
         const auto can_supply = [s](const Server* other) {
             return other->wrote_last() && other->timeline >= s->timeline;
         };
         return s->awaits_snapshot && s->snapshot_overflowed && std::ranges::none_of(intact, can_supply);
     };
-    if (std::ranges::any_of(intact, never_opens)) return true;
+    const auto blocks_election = [&](const Server* s) {
+        const auto can_replace = [&](const Server* other) {
+            return !other->awaits_snapshot && !Setting::has(setting.nofailover + setting.maintenance, other->number) &&
+                   std::pair{other->timeline, other->wal.size()} >= std::pair{s->timeline, s->wal.size()};
+        };
+        // Nor can it show that a pause was lost with the primary.
+        const bool is_paused = agents[static_cast<std::size_t>(s->number)]->failover().state().pause.has_value();
+        return never_opens(s) && (is_paused || std::ranges::none_of(intact, can_replace));
+    };
+    if (std::ranges::any_of(intact, blocks_election)) return true;
 
     // No candidate can tell whether the WAL of such a standby is of a later promotion than its own.
     const auto is_source_without_marker = [&](const Server* s) {

@@ -69,6 +69,8 @@ Observation observe(World& world, Server& server, int number) {
         if (reads_stats && world.server(i).stream_stalls)
             replica.sent =
                 lsn_of(server.flushed[static_cast<std::size_t>(i)] + (server.senders_frozen ? 0 : records_a_segment));
+        if (reads_stats && world.server(i).awaits_snapshot)
+            replica.replayed = lsn_of(std::min(world.server(i).replayed, server.flushed[static_cast<std::size_t>(i)]));
         seen.replicas->push_back(std::move(replica));
     }
     if (!reads_stats) {

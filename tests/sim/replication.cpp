@@ -151,7 +151,7 @@ void World::start_stream(int node, int to, int round_trips_before) {
     if (server(node).state != ServerState::up) return;
     send(node, to, [this, node, to, life = server(node).life, timeline = server(to).timeline] {
         auto& source = server(to);
-        if (source.state != ServerState::up || source.witness || source.upgraded != server(node).upgraded) return;
+        if (!source.is_open() || source.witness || source.upgraded != server(node).upgraded) return;
         if (!source.slots[static_cast<std::size_t>(node)]) return;
         send(to, node, [this, node, to, life, timeline, source_life = source.life] {
             auto& standby = server(node);

@@ -218,6 +218,9 @@ asio::awaitable<Result<bool>> DataDirectory::may_have_commits_after(TimelineSwit
 asio::awaitable<Result<TimelineSwitch>> DataDirectory::end_of_wal_on_disk() {
     return call({.while_progress = true}, server::end_of_wal_on_disk, files());
 }
+asio::awaitable<Result<StartingStandby>> DataDirectory::inspect_starting_standby() {
+    return call({.while_progress = true}, server::inspect_starting_standby, files());
+}
 asio::awaitable<Result<bool>> DataDirectory::has_lost_wal_before(TimelineSwitch reached) {
     return call({.while_progress = true}, server::has_lost_wal_before, files(), reached);
 }

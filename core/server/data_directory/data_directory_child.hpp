@@ -89,6 +89,7 @@ class DataDirectory {
     asio::awaitable<Result<bool>> save_diverged_wal(std::optional<TimelineSwitch> fork, std::string path);
     asio::awaitable<Result<bool>> may_have_commits_after(TimelineSwitch fork);
     asio::awaitable<Result<TimelineSwitch>> end_of_wal_on_disk();
+    asio::awaitable<Result<StartingStandby>> inspect_starting_standby();
     asio::awaitable<Result<bool>> has_lost_wal_before(TimelineSwitch reached);
     asio::awaitable<Result<bool>> crashed_without_snapshot();
     asio::awaitable<Result<int>> major_version();

@@ -36,13 +36,14 @@ Result<void> for_each_record(const ServerFiles& place, std::vector<std::string> 
     return {};
 }
 
-// "rmgr: Heap  len (rec/tot): 59/ 59, tx: 735, lsn: 0/03000028, ...". Page headers within the record are not counted.
-std::optional<Lsn> end_of_record(std::string_view line) {
+// "rmgr: Heap  len (rec/tot): 59/ 59, tx: 735, lsn: 0/03000028, ..."
+std::optional<Lsn> end_of_record(std::string_view line, const ControlData& control) {
     const std::string lengths{line.substr(std::min(line.find("(rec/tot)"), line.size()))};
     std::uint64_t bytes = 0, high = 0, low = 0;
     const int found = std::sscanf(lengths.c_str(), "(rec/tot): %*u/%" SCNu64 ", tx: %*u, lsn: %" SCNx64 "/%" SCNx64,
                                   &bytes, &high, &low);
-    return found == 3 ? std::optional{Lsn{(high << 32U) + low + bytes}} : std::nullopt;
+    if (found != 3 || !control.wal_block_bytes || !control.wal_segment_bytes) return std::nullopt;
+    return record_end(Lsn{(high << 32U) + low}, bytes, *control.wal_block_bytes, *control.wal_segment_bytes);
 }
 
 Lsn begin_of_timeline(const std::string& data_dir, Timeline timeline) {
@@ -72,19 +73,20 @@ bool was_reset(const ServerFiles& place, const ControlData& control) {
     return read && is_first;
 }
 
-}  // namespace
+Lsn recovery_start(const ServerFiles& place, const ControlData& control, Timeline timeline) {
+    return std::max(control.redo.value_or(Lsn{}), begin_of_timeline(place.data_dir, timeline));
+}
 
-Result<TimelineSwitch> end_of_wal_on_disk(const ServerFiles& place) {
-    const auto control = read_control_data(place.bin_dir, place.data_dir);
-    if (!control) return fail(control.error());
+// Reads only the last segments.
+Result<TimelineSwitch> last_record_end(const ServerFiles& place, const ControlData& control) {
     auto segments = wal_files(place.data_dir);
     if (!segments) return fail(segments.error());
 
     std::erase_if(*segments, [](const WalFile& file) { return !file.is_segment(); });
     const auto timeline = segments->empty() ? Timeline{} : segments->back().timeline;
-    const auto needed_from = std::max(control->redo.value_or(Lsn{}), begin_of_timeline(place.data_dir, timeline));
+    const auto needed_from = recovery_start(place, control, timeline);
     std::erase_if(*segments, [&](const WalFile& file) { return file.timeline != timeline || file.end <= needed_from; });
-    const auto segment_bytes = control->wal_segment_bytes.value_or(0);
+    const auto segment_bytes = control.wal_segment_bytes.value_or(0);
     const bool is_complete =
         !segments->empty() && segments->back().end.value - needed_from.value <= segments->size() * segment_bytes;
     if (!is_complete)
@@ -94,24 +96,59 @@ Result<TimelineSwitch> end_of_wal_on_disk(const ServerFiles& place) {
     for (auto first = segments->rbegin(); first != segments->rend(); ++first) {
         std::optional<Lsn> end;
         const auto read = for_each_record(place, {first->name, segments->back().name},
-                                          [&](std::string_view line) { end = end_of_record(line); });
+                                          [&](std::string_view line) { end = end_of_record(line, control); });
         if (!read) return fail(read.error());
-        if (!end) continue;
-
-        // Otherwise the data pages may have changes of WAL that no comparison sees. A new copy has yet to get its WAL.
-        const auto needed_until = control->copied_from ? *end : std::max(*end, control->consistent_at.value_or(Lsn{}));
-        if (needed_until > needed_from && breaks_off(place, timeline, needed_from, needed_until))
-            return fail(ErrorCode::parted, "the WAL in pg_wal breaks off before " + to_string(needed_until));
-        return TimelineSwitch{timeline, *end};
+        if (end) return TimelineSwitch{timeline, *end};
     }
     return fail("pg_waldump can read no record in " + place.data_dir + "/pg_wal");
+}
+
+}  // namespace
+
+Lsn record_end(Lsn begin, std::uint64_t bytes, std::uint64_t page_bytes, std::uint64_t segment_bytes) {
+    constexpr std::uint64_t page_header = 24, first_page_header = 40;
+    auto end = begin.value + bytes;
+    for (auto page = (begin.value / page_bytes + 1) * page_bytes; page < end; page += page_bytes)
+        end += page % segment_bytes == 0 ? first_page_header : page_header;
+    return Lsn{end};
+}
+
+Result<TimelineSwitch> end_of_wal_on_disk(const ServerFiles& place) {
+    const auto control = read_control_data(place.bin_dir, place.data_dir);
+    if (!control) return fail(control.error());
+    auto last = last_record_end(place, *control);
+    if (!last) return last;
+
+    // Otherwise the data pages may have changes of WAL that no comparison sees. A new copy has yet to get its WAL.
+    const auto from = recovery_start(place, *control, last->timeline);
+    const auto until = control->copied_from ? last->end : std::max(last->end, control->consistent_at.value_or(Lsn{}));
+    if (until > from && breaks_off(place, last->timeline, from, until))
+        return fail(ErrorCode::parted, "the WAL in pg_wal breaks off before " + to_string(until));
+    return last;
+}
+
+Result<StartingStandby> inspect_starting_standby(const ServerFiles& place) {
+    const std::string upstream = "primary_conninfo";
+    const auto settings = ask_server_binary(place, {upstream});
+    const auto control = read_control_data(place.bin_dir, place.data_dir);
+    if (!control) return fail(control.error());
+    const auto last = last_record_end(place, *control);
+    if (!last) return fail(last.error());
+
+    // A node that has lost WAL may have acknowledged more. But replay also passes the padding after the last record.
+    const auto replayed = control->consistent_at.value_or(Lsn{});
+    if (control->recovery_timeline > last->timeline ||
+        (replayed > last->end &&
+         breaks_off(place, last->timeline, recovery_start(place, *control, last->timeline), replayed)))
+        return fail(ErrorCode::parted, "the WAL in pg_wal ends before " + to_string(replayed));
+    return StartingStandby{*last, !settings.contains(upstream) || !settings.at(upstream).empty()};
 }
 
 bool has_lost_wal_before(const ServerFiles& place, const TimelineSwitch& reached) {
     const auto control = read_control_data(place.bin_dir, place.data_dir);
     if (!control || !control->redo) return false;
     const bool is_newest = reached.timeline == std::max(control->timeline, control->recovery_timeline);
-    const auto from = std::max(*control->redo, begin_of_timeline(place.data_dir, reached.timeline));
+    const auto from = recovery_start(place, *control, reached.timeline);
     if (!is_newest) return false;
     if (reached.end <= from) return was_reset(place, *control);
 

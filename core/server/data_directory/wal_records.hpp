@@ -4,9 +4,15 @@
 
 namespace pgcm::server {
 
-// The newest timeline in pg_wal, and a position near the end of its last whole record, but not beyond it.
+// The position after a record of that length, which the headers of further pages interrupt.
+Lsn record_end(Lsn begin, std::uint64_t bytes, std::uint64_t page_bytes, std::uint64_t segment_bytes);
+
+// The newest timeline in pg_wal, and the end of its last whole record.
 // Error: `parted`, when WAL that recovery needs is missing or damaged.
 Result<TimelineSwitch> end_of_wal_on_disk(const ServerFiles& place);
+
+// The same, as a limit of what the standby has acknowledged. Damage before that end may go unnoticed.
+Result<StartingStandby> inspect_starting_standby(const ServerFiles& place);
 
 // True only if it is proven that this is the server's newest timeline, and that recovery would end before `reached`,
 // or that pg_resetwal has run since.

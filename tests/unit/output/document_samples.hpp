@@ -153,6 +153,7 @@ inline View full_view() {
                           WallTime{milliseconds{1764158400123}}};
     view.host->acknowledged = Progress{5, Lsn{0x5000148}};
     view.host->orphaned = true;
+    view.host->starting = StartingStandby{{Timeline{3}, Lsn{0x5000148}}, true};
     view.host->service_fault = ServiceFault{base - 3s, true, "3D000", "no database"};
     return view;
 }
@@ -206,6 +207,7 @@ inline State full_state() {
     state.last_commit = 812;
     state.stalled_replay = Lsn{0x5000148};
     state.follows_in_vain = 1;
+    state.replayed_mark = PromotionMark{"m", Timeline{3}, 5};
     state.sole_primary_seen_at = state.led_since;
     state.promoted_itself = Timeline{3};
     state.vetoed = "not \"now\"";
@@ -271,7 +273,7 @@ inline Decision full_decision() {
     decision.promises = Promise{7, name("p3")};
     decision.says = Word{
         true, true, true, 6, 5, 4, Promise{7, name("p3")}, Progress{5, Lsn{0x5000148}}, Sickness::packets_lost, true};
-    decision.says.promoting = decision.says.unelected = true;
+    decision.says.promoting = decision.says.unelected = decision.says.starting = true;
     decision.says.repairing = decision.says.no_majority = decision.says.abstains = true;
     decision.says.proxy_request = ProxyRequest{7, 1200ms};
     decision.says.proxy_vote = ProxyVote{name("p3"), {7, 1300ms}};

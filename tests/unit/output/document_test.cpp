@@ -20,7 +20,8 @@ using Json = nlohmann::ordered_json;
     [[maybe_unused]] const auto& [f1, f2, f3, f4, f5, f6, f7, f8, f9, f10] = OperationFile{};
     [[maybe_unused]] const auto& [g1, g2, g3, g4] = Copied{};
     [[maybe_unused]] const auto& [h1, h2, h3, h4, h5, h6, h7, h8, h9, h10, h11, h12, h13, h14, h15, h16, h17, h18, h19,
-                                  h20] = LocalHost{};
+                                  h20, h21] = LocalHost{};
+    [[maybe_unused]] const auto& [wal_end, has_upstream] = StartingStandby{};
     [[maybe_unused]] const auto& [o1, o2, o3, o4, o5, o6, o7, o8, o9, o10, o11, o12, o13, o14, o15, o16, o17, o18, o19,
                                   o20, o21, o22, o23, o24, o25, o26, o27, o28, o29, o30, o31, o32, o33, o34, o35, o36,
                                   o37, o38, o39, o40, o41, o42, o43, o44, o45, o46, o47, o48, o49, o50, o51, o52, o53,
@@ -36,14 +37,14 @@ using Json = nlohmann::ordered_json;
                                   s20, s21, s22, s23, s24, s25, s26, s27, s28, s29, s30, s31, s32, s33, s34, s35, s36,
                                   s37, s38, s39, s40, s41, s42, s43, s44, s45, s46, s47, s48, s49, s50, s51, s52, s53,
                                   s54, s55, s56, s57, s58, s59, s60, s61, s62, s63, s64, s65, s66, s67, s68, s69, s70,
-                                  s71] = State{};
+                                  s71, s72] = State{};
     [[maybe_unused]] const auto& [p1, p2, p3, p4, p5, p6, p7, p8, p9, p10, p11, p12, p13, p14, p15, p16, p17, p18, p19,
                                   p20, p21, p22, p23, p24, p25, p26, p27, p28, p29, p30, p31, p32, p33, p34, p35, p36] =
         Policy{};
     [[maybe_unused]] const auto& [n1, n2, n3, n4, n5, n6, n7, n8, n9, n10] = NodePolicy{};
     [[maybe_unused]] const auto& [d1, d2, d3, d4, d5, d6, d7, d8, d9] = Decision{};
     [[maybe_unused]] const auto& [j1, j2, j3, j4, j5, j6, j7, j8, j9, j10, j11, j12, j13, j14, j15, j16, j17, j18, j19,
-                                  j20, j21, j22, j23, j24] = Word{};
+                                  j20, j21, j22, j23, j24, j25] = Word{};
     [[maybe_unused]] const auto& [sr1, sr2, sr3, sr4, sr5, sr6, sr7] = SyncRecord{};
     [[maybe_unused]] const auto& [k1, k2, k3, k4] = Promoted{};
     [[maybe_unused]] const auto& [e1, e2, e3, e4] = Election{};

@@ -12,6 +12,7 @@
 #include "server/data_directory/clone_directory.hpp"
 #include "server/data_directory/control_data.hpp"
 #include "server/data_directory/used_places.hpp"
+#include "server/data_directory/wal_records.hpp"
 #include "support.hpp"
 
 namespace pgcm::server {
@@ -91,6 +92,16 @@ TEST_F(DataDirectoryTest, ReadsAPostmasterFileThatIsHalfWritten) {
     ASSERT_TRUE(file && *file);
     EXPECT_EQ((*file)->pid, 4711);
     EXPECT_EQ((*file)->status, "");
+}
+
+TEST(WalRecords, PageHeadersMoveTheEndOfARecord) {
+    const auto end_of = [](std::uint64_t begin, std::uint64_t bytes) {
+        return record_end(Lsn{begin}, bytes, 0x2000, 0x1000000).value;
+    };
+    EXPECT_EQ(end_of(0x1001F00, 0x100), 0x1002000U);
+    EXPECT_EQ(end_of(0x1001F00, 0x101), 0x1002001U + 24);
+    EXPECT_EQ(end_of(0x1001F00, 0x2100), 0x1004000U + 2 * 24);
+    EXPECT_EQ(end_of(0x1FFFF00, 0x101), 0x2000001U + 40);
 }
 
 TEST_F(DataDirectoryTest, PreparesAStandby) {
