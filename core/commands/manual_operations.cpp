@@ -10,6 +10,7 @@
 #include "commands/forced_commits.hpp"
 #include "failover/manual_checks.hpp"
 #include "failover/membership/recovery.hpp"
+#include "failover/promises.hpp"
 #include "failover/proxy_vote.hpp"
 #include "failover/readiness.hpp"
 #include "failover/sync_names.hpp"
@@ -56,8 +57,10 @@ class Command {
         if (!to) co_return nobody_to_follow();
         answer_.action = fmt::format("{} {}", name_of(request_.kind), to->str());
         if (is_promoted_already()) {
-            const auto commits = co_await force_commits();
-            co_return commits.map([this] { return answer_; });
+            Result<void> leads;
+            if (lacks_lease() && has_agent() && !request_.dry_run) leads = co_await verify_lease();
+            if (leads) leads = co_await force_commits();
+            co_return leads.map([this] { return answer_; });
         }
         if (auto allowed = weigh(*to); !allowed) co_return fail(allowed.error());
         if (needs_nothing(*to)) co_return answer_;
@@ -67,10 +70,10 @@ class Command {
         begins_();
         const auto began = clock_.now();
         note(EventState::begins, began, answer_.action);
-        const bool has_agent = has_session(*answer_.view.local_node(), agent_session(*config_.local));
-        if (has_agent) local_node_.leave_peer_slots_to_agent();
+        const bool is_watched = has_agent();
+        if (is_watched) local_node_.leave_peer_slots_to_agent();
         auto report = co_await act(*to);
-        if (report && needs_lease() && has_agent && !request_.dry_run) {
+        if (report && needs_lease() && is_watched && !request_.dry_run) {
             auto kept = co_await verify_lease();
             if (kept) kept = co_await force_commits();
             if (!kept) report = fail(kept.error());
@@ -155,6 +158,25 @@ class Command {
         return request_.kind == ActionKind::promote && config_.policy.quorum == Quorum::majority;
     }
 
+    bool has_agent() const { return has_session(*answer_.view.local_node(), agent_session(*config_.local)); }
+
+    bool holds_lease(View view) const {
+        failover::show_proxy_votes(view, config_.policy, std::nullopt);  // a node under repair votes through its agent
+        return failover::lease_holder(view, config_.policy) == config_.local;
+    }
+
+    bool lacks_lease() const { return needs_lease() && !holds_lease(answer_.view); }
+
+    bool is_only_primary() const {
+        const auto serving = primaries(answer_.view, cluster_system(answer_.view));
+        return serving.size() == 1 && serving.front()->node == config_.local;
+    }
+
+    // After `pg_ctl promote`. Without a marker its agent would fence it, and no standby would follow it.
+    bool completes_promotion() const {
+        return request_.force && is_only_primary() && lacks_lease() && !failover::term_of(*answer_.view.local_node());
+    }
+
     // The agent fences a promoted server that does not get the votes.
     asio::awaitable<Result<void>> verify_lease() {
         const auto& policy = config_.policy;
@@ -162,9 +184,7 @@ class Command {
         const auto decided_at = clock_.now() + policy.probe_timeout + 3 * policy.scan_period;
         const std::function decided = [&](const View& view) {
             const bool serves = accepts_as(Role::primary, *view.local_node());
-            auto with_proxies = view;  // a node under repair votes through its agent
-            failover::show_proxy_votes(with_proxies, policy, std::nullopt);
-            has_votes = serves && failover::lease_holder(with_proxies, policy) == config_.local;
+            has_votes = serves && holds_lease(view);
             return view.at >= decided_at && (has_votes || !serves);
         };
         co_await probe_until(config_, 2 * policy.lease_ttl, decided);
@@ -182,7 +202,7 @@ class Command {
     // Refuses, or lets the reasons stand as overridden.
     Result<void> weigh(const NodeName& to) {
         const auto& view = answer_.view;
-        if (needs_lease() && accepts_as(Role::standby, *view.local_node()) &&
+        if (needs_lease() && (accepts_as(Role::standby, *view.local_node()) || completes_promotion()) &&
             !failover::majority_can_vote(view, config_.policy))
             return fail(ErrorCode::refused,
                         answer_.action +
@@ -193,6 +213,10 @@ class Command {
             request_.kind == ActionKind::promote  ? failover::against_promotion(view, known(), config_.policy)
             : request_.kind == ActionKind::follow ? failover::against_follow(view, known(), config_.policy, to)
                                                   : failover::against_demotion(view, known(), config_.policy, to);
+        if (completes_promotion())
+            std::erase_if(answer_.reasons, [](const Reason& reason) {
+                return reason.rule == Rule::primary_healthy || reason.rule == Rule::not_standby;
+            });
         // The operator may take a primary for dead that only this host cannot reach.
         const auto holder =
             request_.kind == ActionKind::promote ? failover::cut_off_holder(view, config_.policy) : std::nullopt;
@@ -226,9 +250,7 @@ class Command {
 
     // A script can repeat the command.
     bool is_promoted_already() {
-        const auto serving = primaries(answer_.view, cluster_system(answer_.view));
-        const bool is_only_primary = serving.size() == 1 && serving.front()->node == config_.local;
-        if (request_.kind != ActionKind::promote || !is_only_primary) return false;
+        if (request_.kind != ActionKind::promote || !is_only_primary() || completes_promotion()) return false;
 
         const auto step = server::step_of("promote", answer_.action, StepState::skipped, "it is the primary already");
         answer_.report = {"promote", request_.dry_run, {step}};

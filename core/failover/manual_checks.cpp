@@ -35,6 +35,12 @@ Reasons against_breaking_promise(const Observation& primary, const View& view, c
     return {};
 }
 
+// No election ranks it, because its server cannot be asked.
+bool may_hide_commits(const Observation& node, const View& view, const Policy& policy) {
+    const auto word = word_of(node.node, view, policy).value_or(Word{});
+    return node.reach != Reach::accepting && (word.abstains || (word.starting && !word.reached));
+}
+
 // What must hold of the node that is to be followed.
 Reasons against_upstream(const View& view, const State& state, const Policy& policy, const NodeName& to) {
     const auto* upstream = view.find(to);
@@ -209,6 +215,8 @@ Reasons against_promotion(const View& view, const State& state, const Policy& po
         if (const auto holder = lease_holder(view, policy)) facts.push_back({"holder", holder->str()});
         against.push_back({Rule::promotes_without_lease, local->node, std::move(facts)});
     }
+    for (const auto& node : view.nodes)
+        if (may_hide_commits(node, view, policy)) against.push_back({Rule::candidate_lacks_wal, node.node, {}});
     for (const auto& candidate : election.candidates)
         if (candidate.node == local->node && (!candidate.eligible || candidate.rank != 0))
             against.insert(against.end(), candidate.reasons.begin(), candidate.reasons.end());

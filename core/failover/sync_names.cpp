@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "failover/manual_checks.hpp"
+#include "failover/promises.hpp"
 #include "failover/sync_record.hpp"
 #include "model/sync_set.hpp"
 
@@ -251,11 +252,19 @@ const Observation* attached_unwatched(const View& view, const Policy& policy) {
     return found == view.nodes.end() ? nullptr : &*found;
 }
 
+// As after a forced promotion: it has not left this primary, and no later term binds it.
+static bool has_yet_to_follow(const Observation& standby, const Observation& primary, const Policy& policy) {
+    const auto status = status_on_own_server(standby, policy).value_or(Word{});
+    const auto bound = std::max(status.above, status.promise ? status.promise->term : 0);
+    return status.promises && standby.timeline < primary.timeline && bound <= term_of(primary);
+}
+
 bool may_have_successor(const Observation& primary, const View& view, const Policy& policy) {
     if (!counts_nodes(policy)) return false;
     std::int64_t parted = 0, left = 0;
     for (const auto& node : view.nodes) {
         if (!accepts_as(Role::standby, node) || policy.find(node.node) == nullptr) continue;
+        if (has_yet_to_follow(node, primary, policy)) continue;
         if (node.detached)
             ++parted;
         else if (streams(node, primary, policy))

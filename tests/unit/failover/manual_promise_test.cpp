@@ -1,5 +1,6 @@
 // `pgcm follow` and `pgcm demote` keep the promises of the local agent.
 #include "failover/manual_checks.hpp"
+#include "failover/sync_names.hpp"
 #include "strict_cluster.hpp"
 
 namespace pgcm::failover::manual_promise {
@@ -39,6 +40,21 @@ TEST_F(ManualPromise, AForcedPromotionOutranksAllTermsUnlessPromisesAreExcluded)
     EXPECT_EQ(forced_term(view, state, policy), 0U);
     state.by_promises = true;
     EXPECT_EQ(forced_term(view, state, policy), 6U);
+}
+
+TEST_F(ManualPromise, AForcedPrimaryOutlastsAStandbyThatDetachedForAnEarlierTerm) {
+    make_primary(b(), later_mark);
+    c().detached = true;
+    const auto is_fenced_with = [&](const std::string& status) {
+        c_publishes(status);
+        return may_have_successor(b(), view, policy);
+    };
+    EXPECT_FALSE(is_fenced_with("promises above=7 promise=7:c"));
+    EXPECT_TRUE(is_fenced_with("promises above=8"));
+    EXPECT_TRUE(is_fenced_with("promises above=5 promise=8:a"));
+    EXPECT_TRUE(is_fenced_with("can_promise"));
+    c().timeline = later_mark.timeline;
+    EXPECT_TRUE(is_fenced_with("promises above=7"));
 }
 
 TEST_F(ManualPromise, AllowsAPrimaryOfThePromisedTerm) {
