@@ -105,7 +105,9 @@ class Assessment {
         for (const auto* server : view_.servers()) {
             const auto& node = *server;
             if (node.reach != Reach::accepting) {
-                raise(AlertCode::node_unreachable, Severity::warning, node.node, facts_of_silence(node));
+                auto facts = facts_of_silence(node);
+                if (word_of(node.node, view_, policy_).value_or(Word{}).starting) facts.push_back({"starting", true});
+                raise(AlertCode::node_unreachable, Severity::warning, node.node, std::move(facts));
                 continue;
             }
             if (other_system(node, system_))

@@ -176,6 +176,9 @@ bool keeps_vote_by_proxy(const View& view, const State& state, const Policy& pol
     const auto serving = leading(view, state, policy);
     if (serving.size() != 1 || policy.find_copy(*view.local) != nullptr) return false;
 
+    // A server that admits no login has no vote to lose.
+    if (is_starting(view, state, policy)) return true;
+
     // The agent of an earlier release makes no request.
     const auto& primary = *serving.front();
     return counting_holder(*view.local_node()) == primary.node && request_of(primary, view, policy).has_value();

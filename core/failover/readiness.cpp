@@ -187,9 +187,13 @@ std::optional<Alert> assess_election(const View& view, const Policy& policy) {
     const auto needed = counts_nodes(policy) ? nodes_needed(view, {}, policy) : 1;
     if (best == nullptr) return std::nullopt;
     if (policy.sync_adaptive && !against_third_promise(*best, view, {}, policy)) ++able;
-    if (able >= needed) return std::nullopt;
+    const auto votes = std::ranges::count_if(
+        view.voters(), [&](const Observation* voter) { return voter != starting && can_vote(*voter, view, policy); });
+    const bool needs_its_vote = starting != nullptr && votes < majority_of(policy.voters());
+    if (able >= needed && !needs_its_vote) return std::nullopt;
 
-    Facts facts{{"able", able}, {"needed", needed}};
+    Facts facts;
+    if (able < needed) facts = {{"able", able}, {"needed", needed}};
     if (const auto holder = cut_off_holder(view, policy)) facts.push_back({"holder", holder->str()});
     if (starting != nullptr) facts.push_back({"starting", starting->node.str()});
     return Alert{AlertCode::election_blocked, Severity::critical, best->node, std::move(facts)};

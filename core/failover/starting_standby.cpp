@@ -29,11 +29,17 @@ std::optional<StartingStandby> files_of_standby(const View& view, const State& s
     return !state.operation && is_starting_standby(view, state, policy) ? view.host->starting : std::nullopt;
 }
 
-// Any other standby may yet be promoted with a lower term. And a promise that counts needs no stream.
-bool promise_excludes(const Observation& source, const DecisionContext& context) {
+// After a promise, any other standby may yet be promoted with a lower term. And a stream only delays a promise that
+// counts without it.
+bool promises_exclude(const Observation& source, const DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!state.promise || state.promise->term <= bound_by_wal(state)) return false;
-    return source.node != state.promise->to || progress_on_disk(view, state, policy);
+    const bool can_vouch = progress_on_disk(view, state, policy).has_value();
+    if (state.promise && state.promise->term > bound_by_wal(state))
+        return can_vouch || source.node != state.promise->to;
+
+    const bool will_ask =
+        state.by_promises && policy.mode != FailoverMode::manual && !policy.find(source.node)->nofailover;
+    return can_vouch && will_ask;
 }
 
 // That source may be promoted, and its next timeline must not be taken for one that this node expects (PROTOCOL.md, "A
@@ -45,7 +51,7 @@ const Observation* best_standby(const DecisionContext& context) {
     const Observation* best = nullptr;
     for (const auto& node : view.nodes) {
         if (!accepts_as(Role::standby, node) || other_system(node, view.host->system_identifier)) continue;
-        if (promise_excludes(node, context)) continue;
+        if (promises_exclude(node, context)) continue;
         if (best == nullptr || better(node, *best, policy)) best = &node;
     }
     const bool expects_later_timeline = best != nullptr && state.follows && state.follows->timeline > best->timeline;
@@ -75,6 +81,12 @@ bool has_replayed_timeline_of(const Observation& primary, const Observation& sta
     return std::ranges::any_of(*primary.replicas, [&](const Replica& replica) {
         return replica.application_name == application_name(standby.node) && replica.replayed > began_at;
     });
+}
+
+bool has_most_wal(const View& view, const State& state, const Policy& policy) {
+    return view.host->starting && std::ranges::all_of(view.nodes, [&](const Observation& node) {
+               return may_be_ahead_of(node, view, state, policy);
+           });
 }
 
 // A primary on an older timeline may lack commits that this node has.
@@ -137,7 +149,10 @@ bool may_be_ahead_of(const Observation& standby, const View& view, const State& 
 void supply_starting_standby(DecisionContext& context, const Observation* primary) {
     const auto& [view, state, policy, local, serving, decision] = context;
     if (!is_starting_standby(view, state, policy)) return;
-    if (state.by_promises && needs_wal_end(view, state, policy) && promise_before_login(context)) return;
+    if (needs_wal_end(view, state, policy)) {
+        if (state.by_promises && promise_before_login(context)) return;
+        if (!state.by_promises) context.decision.says.abstains = has_most_wal(view, state, policy);
+    }
 
     const auto* source = primary != nullptr ? primary : best_standby(context);
     if (source == nullptr || other_system(*source, view.host->system_identifier)) return;
@@ -145,7 +160,7 @@ void supply_starting_standby(DecisionContext& context, const Observation* primar
     if (primary != nullptr && (is_older(*primary, context) || (state.by_promises && !term_of(*primary)))) return;
 
     auto due_at = std::max(context.down_since(), state.local_started_at.value_or(BootTime{})) + start_patience;
-    // A candidate may ask for its promise meanwhile, which is faster.
+    // Meanwhile its WAL is read, and a candidate may ask for its promise.
     if (state.by_promises && state.no_primary_since)
         due_at = std::max(due_at, *state.no_primary_since) + start_patience;
     if (view.at < due_at) return context.look_again(due_at);

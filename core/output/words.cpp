@@ -528,6 +528,9 @@ std::optional<std::string_view> special_advice(const Alert& alert) {
     if (has({"may_be_held", true})) return "; an unfinished operation may hold it: see `pgcm operation`";
     if (std::ranges::count(alert.facts, "unready", &Fact::key) > 0)
         return "; their copies are not usable yet: let the subscribers run, and check the standbys' wal_level and logs";
+    if (has({"starting", true}))
+        return "; it is starting: see its log, and check hot_standby there and, on the primary, for a transaction with "
+               "over 64 subtransactions";
     if (alert.code == AlertCode::node_unreachable && has_reach(Reach::refused))
         return "; its host responds, but the server is down: see its log and `pgcm history` there, and run `pgcm "
                "rebuild {node|NODE}` if its data is damaged";

@@ -29,9 +29,11 @@ class FollowStarting {
 
         // One call of restore_command may take long.
         const milliseconds patience = survey_.restore_command ? site_.follow_check_after : 2s;
-        if (!co_await succeeds_during_recovery(&FollowStarting::has_ended_start, patience)) {
+        if (!co_await succeeds_during_recovery(&FollowStarting::needs_no_follow, patience)) {
             done = co_await unless_lost(site_, request_.to, compare());
             if (done) done = co_await runner_.run(steps());
+        } else if (is_source_gone_) {
+            done = fail(ErrorCode::interrupted, source_.called() + " is lost, or no longer the primary");
         }
         co_return co_await runner_.finish(std::move(done));
     }
@@ -73,10 +75,14 @@ class FollowStarting {
         co_return false;
     }
 
-    // It admits logins, or has a fault that other rules deal with.
-    asio::awaitable<bool> has_ended_start() {
+    // It admits logins, or has a fault that other rules deal with. Or an election may need this agent.
+    asio::awaitable<bool> needs_no_follow() {
         const auto answer = co_await local_.ask("SELECT 1");
-        co_return answer || answer.error().sqlstate != failover::cannot_connect_now;
+        if (answer || answer.error().sqlstate != failover::cannot_connect_now) co_return true;
+
+        const auto facts = co_await unless_lost(site_, request_.to, facts_of(source_));
+        is_source_gone_ = !facts || (facts->in_recovery && !request_.of_candidate);
+        co_return is_source_gone_;
     }
 
     // A walsender that lacks the WAL exists too, but only for a moment.
@@ -151,6 +157,7 @@ class FollowStarting {
     Survey survey_;
     Timeline source_timeline_;
     Conninfo wanted_;
+    bool is_source_gone_ = false;
 };
 
 }  // namespace

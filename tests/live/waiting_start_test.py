@@ -10,6 +10,13 @@ from waiting import Session, until
 
 
 class WithBatchJob(DefaultCluster):
+    def setUp(self):
+        super().setUp()
+        self.pg_ctl = self.primary.value("SELECT setting || '/pg_ctl' FROM pg_config WHERE name = 'BINDIR'")
+
+    def promote_by_hand(self, node):
+        run(*node.in_network(self.pg_ctl, "promote", "--no-wait", "-D", node.data)).expect(0)
+
     @contextlib.contextmanager
     def batch_job(self):
         """An open transaction with over 64 subtransactions. Recovery from a checkpoint during it has no snapshot."""
@@ -72,7 +79,7 @@ class BatchJob(WithBatchJob):
         self.assertNotIn('action="fence"', self.primary.log())
 
 
-class SecondFault(WithBatchJob):
+class WithVotingAgent(WithBatchJob):
     """Its agent votes and promises in the place of a server that admits no login."""
 
     def holds_vote_of(self, node):
@@ -85,6 +92,14 @@ class SecondFault(WithBatchJob):
         self.wait_streams_closed(standby, self.primary)
         until("its agent votes", lambda: self.holds_vote_of(standby))
 
+    def assert_fails_over_to(self, successor, standby):
+        until(lambda: f"the failover\n{standby.log()}", lambda: successor.role() == "primary")
+        successor.sql("INSERT INTO kept VALUES (43)", 30)
+        self.cluster.start_agents(self.primary)
+        self.assertEqual(self.cluster.healthy().sql("SELECT i FROM kept ORDER BY i"), [(42,), (43,)])
+
+
+class SecondFault(WithVotingAgent):
     def test_the_other_standby_is_lost(self):
         closed, other = self.standbys
         with self.application() as clients:
@@ -107,6 +122,7 @@ class SecondFault(WithBatchJob):
                 "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn = pg_current_wal_flush_lsn()"))
             self.cluster.lose_host(self.primary)
         self.assert_fails_over_to(other, closed)
+        self.assert_kept_data(closed)
 
     def test_it_returns_without_its_state_file_after_the_primary_is_lost(self):
         closed, other = self.standbys
@@ -118,15 +134,12 @@ class SecondFault(WithBatchJob):
         (closed.state / "state.json").unlink()
         self.cluster.start_agents(closed)
         self.assert_fails_over_to(other, closed)
-
-    def assert_fails_over_to(self, other, closed):
-        until(lambda: f"the failover\n{closed.log()}", lambda: other.role() == "primary")
-        other.sql("INSERT INTO kept VALUES (43)", 30)
-        self.cluster.start_agents(self.primary)
-        self.assertEqual(self.cluster.healthy().sql("SELECT i FROM kept ORDER BY i"), [(42,), (43,)])
         self.assert_kept_data(closed)
 
-    def test_the_primary_is_lost_and_only_this_standby_has_a_commit(self):
+
+class BlockedElection(WithVotingAgent):
+    def block_election(self):
+        """The primary is lost, and only the standby that admits no login has a commit."""
         closed, other = self.standbys
         self.standbys.remove(other)  # it makes no restartpoint during the job, so it can start
         with self.batch_job():
@@ -137,16 +150,39 @@ class SecondFault(WithBatchJob):
         self.cluster.start_agents(other)
         until(lambda: f"the alert\n{other.log()}", lambda: f"{closed.name} admits no login" in other.log())
         self.assertNotIn('action="promote"', other.log())
+        return closed, other
 
+    def test_only_this_standby_has_a_commit_until_the_primary_returns(self):
+        self.block_election()
         self.cluster.start_agents(self.primary)
         self.assertEqual(self.cluster.healthy().sql("SELECT i FROM kept"), [(42,)])
+
+    def test_the_operator_chooses_it(self):
+        closed, other = self.block_election()
+        self.promote_by_hand(closed)
+        until("it is promoted", lambda: list((closed.data / "pg_wal").glob("*.history")))
+
+        def is_forced():
+            """Its agent fences and restarts it at any moment, and meanwhile the command refuses."""
+            forced = self.cluster.pgcm(closed, "promote", "--force", "--yes")
+            self.assertIn(forced.code, (0, 5), forced)
+            return forced.code == 0
+        until("the forced promotion", is_forced)
+        self.assertEqual(closed.role(), "primary")
+        self.assert_fails_over_to(closed, other)
+
+    def test_the_operator_gives_up_its_commit(self):
+        closed, other = self.block_election()
+        forced = self.cluster.pgcm(other, "promote", "--force", "--yes", "--json").expect(0).json
+        self.assertIn(("candidate_lacks_wal", closed.name), [(one["rule"], one["node"]) for one in forced["reasons"]])
+        other.sql("CREATE TABLE kept AS SELECT 43 AS i", 60)
+        self.assertEqual(self.cluster.streaming(other), [closed.name])
 
 
 class DeadPrimary(WithBatchJob):
     def test_the_manuals_way_out(self):
         """No server admits a login, so none can vote."""
         chosen, other = self.standbys
-        pg_ctl = self.primary.value("SELECT setting || '/pg_ctl' FROM pg_config WHERE name = 'BINDIR'")
         with self.batch_job():
             self.replicate("CREATE TABLE kept AS SELECT 42 AS i")
             self.cluster.lose_host(other)  # so that it has no more WAL than the chosen one
@@ -155,7 +191,7 @@ class DeadPrimary(WithBatchJob):
             self.cluster.start_agents(other)
         until("it waits", lambda: 'rule="local_process_runs"' in chosen.log())
 
-        run(*chosen.in_network(pg_ctl, "promote", "--no-wait", "-D", chosen.data)).expect(0)
+        self.promote_by_hand(chosen)
         until("both admit logins", lambda: [chosen.role(), other.role()] == ["standby", "standby"])
         self.cluster.pgcm(chosen, "promote", "--force", "--yes").expect(0)
         until("the other follows", lambda: self.cluster.streaming(chosen) == [other.name])

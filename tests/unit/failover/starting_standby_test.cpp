@@ -1,5 +1,7 @@
 #include "failover/starting_standby.hpp"
 
+#include "failover/alerts.hpp"
+#include "failover/manual_checks.hpp"
 #include "failover/proxy_vote.hpp"
 #include "failover/readiness.hpp"
 #include "stepped_agent.hpp"
@@ -136,6 +138,12 @@ TEST_F(StartingStandby, ItLearnsFromTheOthersThatTheyUsePromises) {
     EXPECT_TRUE(update().by_promises);
 }
 
+TEST_F(StartingStandby, ItsRejoinWaitsForNoOtherVote) {
+    lose(c(), Reach::silent);
+    state.operation = "rejoin";
+    EXPECT_TRUE(keeps_vote_by_proxy(view, state, policy));
+}
+
 TEST_F(StartingStandby, ACopyOffersNone) {
     policy.copies.push_back(policy.nodes[1]);
     EXPECT_FALSE(stands_in_for_server(view, state, policy));
@@ -207,7 +215,7 @@ TEST_F(StartingVoter, PromisesToACandidateThatHasItsWal) {
     EXPECT_FALSE(promises_with([&] { state.local_down_since = view.at; }));
 
     pass(6s);
-    EXPECT_EQ(action_with([] {}), "") << "the promise comes first";
+    EXPECT_EQ(action_with([&] { state.replayed_mark.reset(); }), "") << "the promise comes first";
     view.host->starting.reset();
     EXPECT_FALSE(status().misses);
     EXPECT_FALSE(promises_with([] {}));
@@ -270,8 +278,32 @@ TEST_F(StartingVoter, LearnsTheTermFromAStandbyThatItStreamsFrom) {
     EXPECT_FALSE(mark_with([&] { view.host.reset(); }));
 }
 
+TEST_F(StartingVoter, FollowsNoStandbyThatWillAskForItsPromise) {
+    c_publishes("promises misses_primary above=5");
+    pass(1min);
+    EXPECT_EQ(action_with([] {}), "");
+    EXPECT_EQ(action_with([&] { state.by_promises = false; }), "follow c");
+    EXPECT_EQ(action_with([&] { policy.mode = FailoverMode::manual; }), "follow c");
+    EXPECT_EQ(action_with([&] { policy.nodes[2].nofailover = true; }), "follow c");
+    EXPECT_EQ(action_with([&] {
+                  policy.nodes[2].nofailover = true, state.promise = promise(7, "c"), files().has_upstream = false,
+                  update();
+              }),
+              "");
+}
+
+TEST_F(StartingVoter, WithoutPromisesItAbstainsWithTheMostWal) {
+    state.by_promises = false;
+    EXPECT_FALSE(status().abstains);
+    files().wal_end.end = Lsn{0x5001};
+    EXPECT_TRUE(status().abstains);
+    view.host->starting.reset();
+    EXPECT_FALSE(status().abstains);
+}
+
 TEST_F(StartingVoter, GivesACandidateTimeToAskBeforeItFollowsAStandby) {
     c_publishes("promises misses_primary above=5");
+    state.replayed_mark.reset();
     pass(2999ms);
     EXPECT_EQ(action_with([] {}), "");
     EXPECT_EQ(action_with([&] { state.by_promises = false; }), "follow c");
@@ -312,6 +344,62 @@ TEST_F(OtherStartingStandby, TheAlertNamesItIfItAbstains) {
     EXPECT_EQ(assess_election(view, policy).value().facts.back(), named);
     says("c", "promises repairing abstains");
     EXPECT_NE(assess_election(view, policy).value().facts.back(), named);
+}
+
+TEST_F(OtherStartingStandby, WithoutStrictItBlocksAnElectionThatNeedsItsVote) {
+    policy.sync_strict = false;
+    lose(c(), Reach::rejecting);
+    says("c", "starting");
+    EXPECT_FALSE(assess_election(view, policy));
+    says("c", "starting abstains");
+    EXPECT_EQ(assess_election(view, policy).value().facts, (Facts{{"starting", std::string{"c"}}}));
+    a() = b();
+    a().node = called("a");
+    EXPECT_FALSE(assess_election(view, policy));
+}
+
+TEST_F(OtherStartingStandby, ItsOwnAlertSaysThatItStarts) {
+    const auto tells_of_start = [&] {
+        return std::ranges::any_of(assess(view, policy, {}), [](const Alert& alert) {
+            return alert.code == AlertCode::node_unreachable && alert.facts.back() == Fact{"starting", true};
+        });
+    };
+    lose(c(), Reach::rejecting);
+    EXPECT_FALSE(tells_of_start());
+    says("c", "starting");
+    EXPECT_TRUE(tells_of_start());
+}
+
+TEST_F(OtherStartingStandby, AForcedPromotionNamesItUnlessItHasPromised) {
+    const auto is_named_with = [&](const std::string& word) {
+        says("c", word);
+        return std::ranges::count(against_promotion(view, state, policy), Rule::candidate_lacks_wal, &Reason::rule) > 0;
+    };
+    EXPECT_FALSE(is_named_with("promises abstains"));
+    lose(c(), Reach::rejecting);
+    EXPECT_FALSE(is_named_with("promises"));
+    EXPECT_TRUE(is_named_with("promises starting"));
+    EXPECT_TRUE(is_named_with("promises repairing abstains"));
+    EXPECT_FALSE(is_named_with("promises starting promise=7:b wal=5:0/5000"));
+}
+
+TEST(RestartBeforeLogin, NoOtherActionCountsAsAStart) {
+    PromisingAgent detaching;
+    detaching.local().upstream.reset();
+    detaching.c_reports("misses_primary above=7 promise=7:c wal=5:0/5000");
+    detaching.turn();
+    detaching.begin(ActionKind::detach);
+    EXPECT_FALSE(detaching.state().local_started_at);
+
+    SteppedAgent following{Quorum::any};
+    following.be_standby_of_b();
+    StrictCluster::lose(following.local(), Reach::rejecting);
+    following.local().sqlstate = cannot_connect_now;
+    following.view.host->timeline = Timeline{1};
+    following.turn();
+    following.now += 3s;
+    following.begin(ActionKind::follow);
+    EXPECT_FALSE(following.state().local_started_at);
 }
 
 // The standby a has admitted no login for 3 s, and has promised term 7 to c.
