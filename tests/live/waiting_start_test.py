@@ -113,17 +113,6 @@ class SecondFault(WithVotingAgent):
             self.cluster.start_agents(other)
         self.assertNotIn('action="fence"', self.primary.log())
 
-    def test_the_primary_is_lost(self):
-        closed, other = self.standbys
-        with self.batch_job():
-            self.reboot_until_it_votes(closed)
-            self.primary.sql("CREATE TABLE kept AS SELECT 42 AS i")
-            until("both have all WAL", lambda: 2 == self.primary.value(
-                "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn = pg_current_wal_flush_lsn()"))
-            self.cluster.lose_host(self.primary)
-        self.assert_fails_over_to(other, closed)
-        self.assert_kept_data(closed)
-
     def test_it_returns_without_its_state_file_after_the_primary_is_lost(self):
         closed, other = self.standbys
         with self.batch_job():
@@ -133,6 +122,19 @@ class SecondFault(WithVotingAgent):
             self.cluster.lose_host(self.primary)
         (closed.state / "state.json").unlink()
         self.cluster.start_agents(closed)
+        self.assert_fails_over_to(other, closed)
+        self.assert_kept_data(closed)
+
+
+class LostPrimary(WithVotingAgent):
+    def test_its_stream_ends_and_the_other_standby_takes_over(self):
+        closed, other = self.standbys
+        with self.batch_job():
+            self.reboot_until_it_votes(closed)
+            self.primary.sql("CREATE TABLE kept AS SELECT 42 AS i")
+            until("both have all WAL", lambda: 2 == self.primary.value(
+                "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn = pg_current_wal_flush_lsn()"))
+            self.cluster.lose_host(self.primary)
         self.assert_fails_over_to(other, closed)
         self.assert_kept_data(closed)
 
