@@ -172,9 +172,12 @@ class Command {
         return serving.size() == 1 && serving.front()->node == config_.local;
     }
 
-    // After `pg_ctl promote`. Without a marker its agent would fence it, and no standby would follow it.
+    Term forced_term() const { return failover::forced_term(answer_.view, known(), config_.policy); }
+
+    // After `pg_ctl promote`. Promises need a marker, and the agent can write none while this command runs.
     bool completes_promotion() const {
-        return request_.force && is_only_primary() && lacks_lease() && !failover::term_of(*answer_.view.local_node());
+        if (!request_.force || !is_only_primary() || failover::term_of(*answer_.view.local_node())) return false;
+        return lacks_lease() || forced_term() != 0;
     }
 
     // The agent fences a promoted server that does not get the votes.
@@ -318,8 +321,8 @@ class Command {
 
     asio::awaitable<Result<OperationReport>> promote(server::Site& site) {
         operation::AgentHold hold(config_.state_dir, node::HoldReason::promotion);
-        const auto term = [this] { return failover::forced_term(answer_.view, known(), config_.policy); };
-        if (term() != 0 && !request_.dry_run) {
+        // The agent of a primary cannot be suspended.
+        if (forced_term() != 0 && !request_.dry_run && !is_only_primary()) {
             const auto suspended = co_await hold.begin("promote", config_.command_timeout);
             if (!suspended) co_return fail(suspended.error());
             co_await look();  // the agents may have elected a primary meanwhile
@@ -327,7 +330,7 @@ class Command {
         if (request_.force && !request_.dry_run && config_.policy.has_passive_members())
             if (auto noted = node::write_site_confirmation(config_.state_dir, clock_.now()); !noted)
                 co_return fail(noted.error());
-        server::PromoteRequest promotion{local_node_.peer_slots(true), {}, node::promotion_id(), term()};
+        server::PromoteRequest promotion{local_node_.peer_slots(true), {}, node::promotion_id(), forced_term()};
         co_return co_await server::promote(site, std::move(promotion));
     }
 

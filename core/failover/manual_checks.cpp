@@ -195,7 +195,12 @@ Term forced_term(const View& view, const State& state, const Policy& policy) {
     auto promising = state;
     promising.by_promises = true;
     if (other_primary(view) || !(state.by_promises || elects_by_promises(promising, view, policy))) return 0;
-    return highest_term(view, promising, policy) + 1;
+
+    // After `pg_ctl promote` the agent may have taken a term already.
+    const auto highest = highest_term(view, promising, policy);
+    const auto& local = *view.local_node();
+    const auto vote = local.vote.value_or(Vote{});
+    return local.role == Role::primary && vote.holder == local.node && vote.term == highest ? highest : highest + 1;
 }
 
 Reasons against_promotion(const View& view, const State& state, const Policy& policy) {

@@ -100,6 +100,21 @@ class Witness(WithAnyThirdVoter, WithWitness):
         self.assertIs(self.assert_recovers(), self.primary)
 
 
+class PromotedByHand(WithWitness):
+    def test_force_lets_it_commit_once_its_agent_has_taken_the_votes(self):
+        self.write_alone()
+        self.return_without_primary()
+        self.writer.stop()
+        self.standby.sql("SELECT pg_promote()", 30)
+        until("the votes", lambda: self.cluster.status(self.standby)["majority"]["holder"] == self.standby.name)
+
+        self.pgcm("promote", "--force", "--yes", on=self.standby).expect(0)
+        self.writer = self.enterContext(Writer(self.cluster, patience=10))
+        self.writer.wait_rows(20, self.standby)
+        self.cluster.start_agents(self.primary)
+        self.assertIs(self.assert_recovers(), self.standby)
+
+
 class Administration(WithWitness):
     """The cluster begins as one of an earlier release."""
     durability = "auto"

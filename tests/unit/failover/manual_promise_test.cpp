@@ -57,6 +57,18 @@ TEST_F(ManualPromise, AForcedPrimaryOutlastsAStandbyThatDetachedForAnEarlierTerm
     EXPECT_TRUE(is_fenced_with("promises above=7"));
 }
 
+TEST_F(ManualPromise, AServerThatIsPromotedAlreadyKeepsTheTermOfItsLease) {
+    lose(a(), Reach::silent);
+    b().vote = Vote{called("b"), false, 6, {}};
+    EXPECT_EQ(forced_term(view, state, policy), 7U);
+    b().role = Role::primary;
+    EXPECT_EQ(forced_term(view, state, policy), 6U);
+    b().vote->holder = called("c");
+    EXPECT_EQ(forced_term(view, state, policy), 7U);
+    b().vote = Vote{called("b"), false, 0, {}};
+    EXPECT_EQ(forced_term(view, state, policy), 6U);
+}
+
 TEST_F(ManualPromise, AllowsAPrimaryOfThePromisedTerm) {
     state.promise = promise(7, "a");
     make_primary(a(), later_mark);
