@@ -165,7 +165,7 @@ Done Rejoin::start_clone() {
 
 // A second primary must not run during the copy. A standby keeps running, unless the copy needs its slot.
 Done Rejoin::stop_if_in_the_way() {
-    streams_during_copy_ = false;
+    streams_during_copy_ = follows_primary_ = false;
     if (survey_.host.process != Process::running) co_return Result<void>{};
     if (survey_.host.directory_role == DataDirectoryRole::primary) co_return co_await stop_local();
     if (request_.slot.empty() || runner_.dry_run()) co_return Result<void>{};
@@ -182,6 +182,11 @@ Done Rejoin::stop_if_in_the_way() {
         if (co_await slot_is_free(0ms)) co_return Result<void>{};
         co_return co_await stop_local();
     }
+
+    const auto active =
+        co_await primary_.ask("SELECT FROM pg_catalog.pg_replication_slots WHERE active AND slot_name = " +
+                              postgres::Session::quote_literal(request_.slot));
+    follows_primary_ = active && !active->rows.empty();
 
     // Only pg_basebackup from the primary is certain to bring the WAL that is written during the copy.
     const bool brings_wal = clones_by_ == RejoinMethod::basebackup && !request_.copied;

@@ -78,7 +78,7 @@ Done Rejoin::preserve_wal() {
     const auto save = [this] { return save_diverged_wal(); };
     if (done && request_.after_conflict)
         done = co_await runner_.step("save_wal", what, save);
-    else if (done && !streams_during_copy_)
+    else if (done && !follows_primary_)
         done = co_await runner_.attempt("save_wal", what, save);
     wal_preserved_ = done.has_value();
     co_return done;

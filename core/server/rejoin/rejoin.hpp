@@ -157,7 +157,8 @@ class Rejoin {
     std::vector<Tablespace> tablespaces_;
     std::string wal_directory_;
     std::optional<ServerConnection> wal_reservation_;  // the session that owns a temporary slot for the clone
-    bool streams_during_copy_ = false;                 // the old standby runs, and uses this node's slot
+    bool streams_during_copy_ = false;                 // the old standby runs, and may use this node's slot
+    bool follows_primary_ = false;                     // it does use it, so its WAL is the primary's
     bool stopped_ = false;                             // this attempt has stopped the server
     bool wal_preserved_ = false;
     bool source_unreadable_ = false;  // the attempt ended before it changed anything, and does not count

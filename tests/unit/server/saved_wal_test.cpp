@@ -80,6 +80,16 @@ TEST_F(SavedWalTest, OtherwiseOnlyTheLatestCopyStays) {
     expect_row_in("discarded", segment);
 }
 
+TEST_F(SavedWalTest, AlsoOfAStandbyThatRunsWhileItIsCloned) {
+    diverge();
+    const auto segment = commit_row();
+    p1.stop();
+    ASSERT_TRUE(loop.wait(p1.data->prepare_standby(p1.data_dir, Upstream{})));
+    p1.start();
+    rejoined(p1, to(p2, Method::basebackup));
+    expect_row_in("discarded", segment);
+}
+
 TEST_F(SavedWalTest, WalThatCannotBeArchivedOutlivesAClone) {
     const auto segment = fail_over_with_backlog();
     ASSERT_TRUE(loop.wait(p1.data->set_parameters({{"archive_command", "exit 1"}})));
