@@ -14,7 +14,7 @@ bool World::clock_untold(int node) const {
     if (schedule.now() - hosts[at].unnoticed_until < 2 * setting.ttl) return true;
     if (hosts[at].clock_stood_until < 0ns) return false;
     const Time since = std::max({hosts[at].clock_stood_until, hosts[at].thawed_at, agents[at]->woke_at()});
-    if (!hosts[at].told_at) return schedule.now() - since < setting.ttl;
+    if (!hosts[at].told_at) return schedule.now() - since < longest_vote();
     const Time told = 2 * (setting.scan_period + setting.probe_timeout);  // from its answer on
     return schedule.now() - std::max(since, *hosts[at].told_at) < told;
 }
