@@ -66,10 +66,12 @@ class BatchJob(WithBatchJob):
         self.assert_kept_data(absent)
 
     def test_both_standbys_reboot(self):
-        """Without their votes the primary is fenced."""
-        with self.application(), self.batch_job():
-            self.reboot(*self.standbys)
-            self.cluster.healthy()
+        """Their agents vote about when the lease ends, so the primary may or may not be fenced."""
+        with self.application() as clients:
+            with self.batch_job():
+                self.reboot(*self.standbys)
+                clients.wait_rows(200)
+            self.cluster.wait_primary().sql("CHECKPOINT", 30)
         self.assert_kept_data(*self.standbys)
 
     def test_all_hosts_lose_power(self):
