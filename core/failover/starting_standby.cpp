@@ -39,7 +39,7 @@ bool promises_exclude(const Observation& source, const DecisionContext& context)
 
     const bool will_ask =
         state.by_promises && policy.mode != FailoverMode::manual && !policy.find(source.node)->nofailover;
-    return can_vouch && will_ask;
+    return can_vouch && will_ask && term_of(source);  // without its marker, as after `pg_ctl promote`, it may not
 }
 
 // That source may be promoted, and its next timeline must not be taken for one that this node expects (PROTOCOL.md, "A

@@ -284,6 +284,7 @@ TEST_F(StartingVoter, FollowsNoStandbyThatWillAskForItsPromise) {
     EXPECT_EQ(action_with([] {}), "");
     EXPECT_EQ(action_with([&] { state.by_promises = false; }), "follow c");
     EXPECT_EQ(action_with([&] { policy.mode = FailoverMode::manual; }), "follow c");
+    EXPECT_EQ(action_with([&] { c().timeline = Timeline{3}; }), "follow c");
     EXPECT_EQ(action_with([&] { policy.nodes[2].nofailover = true; }), "follow c");
     EXPECT_EQ(action_with([&] {
                   policy.nodes[2].nofailover = true, state.promise = promise(7, "c"), files().has_upstream = false,
