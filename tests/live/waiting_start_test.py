@@ -84,6 +84,10 @@ class BatchJob(WithBatchJob):
 class WithVotingAgent(WithBatchJob):
     """Its agent votes and promises in the place of a server that admits no login."""
 
+    def setUp(self):
+        super().setUp()
+        self.replicate("DROP TABLE IF EXISTS kept; SELECT txid_current()")
+
     def holds_vote_of(self, node):
         return any(vote["voter"] == node.name and (vote["valid_for_ms"] or 0) > 0 for vote in self.votes())
 
