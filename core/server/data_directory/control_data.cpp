@@ -42,6 +42,7 @@ constexpr std::pair<std::string_view, const char*> settings_in_control_data[] = 
 void take(ControlData& data, std::string_view key, std::string_view value) {
     for (const auto& [spelling, name] : settings_in_control_data)
         if (key == spelling) data.needed[name] = number<int>(value).value_or(0);
+    if (key == "Catalog version number") data.catalog_version = number<std::uint32_t>(value);
     if (key == "Database system identifier") data.system_identifier = number<std::uint64_t>(value);
     if (key == "Database cluster state") data.cluster_state = std::string{value};
     if (key == "Latest checkpoint location") data.checkpoint = parse_lsn(value);
@@ -119,6 +120,14 @@ ControlData parse_control_data(std::string_view output) {
     return data;
 }
 
+bool is_destroyed(const ControlData& data, std::string_view messages) {
+    // The catalog version is a date and a digit. Like the system identifier, it has the same place in all versions.
+    constexpr std::uint32_t oldest_catalog = 199'901'010, newest_catalog = 210'001'010;
+    const auto catalog = data.catalog_version.value_or(0);
+    const bool has_wrong_checksum = messages.find("CRC checksum does not match") != std::string_view::npos;
+    return has_wrong_checksum && (catalog < oldest_catalog || catalog > newest_catalog);
+}
+
 Result<ControlData> read_control_data(const std::string& bin_dir, const std::string& data_dir) {
     Invocation invocation;
     invocation.argv = {tool(bin_dir, "pg_controldata"), "-D", data_dir};
@@ -127,6 +136,8 @@ Result<ControlData> read_control_data(const std::string& bin_dir, const std::str
     if (!outcome) return fail(outcome.error());
     if (!outcome->ok()) return fail(to_error(*outcome, invocation));
     auto data = parse_control_data(outcome->output);
+    // Up to PostgreSQL 16 the warning is part of the output.
+    if (is_destroyed(data, outcome->output + outcome->errors)) return fail(data_dir + "/global/pg_control is damaged");
     if (!data.system_identifier) return fail("pg_controldata did not report a system identifier");
     return data;
 }

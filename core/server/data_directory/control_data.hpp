@@ -10,6 +10,7 @@ namespace pgcm::server {
 
 struct ControlData {
     std::optional<std::uint64_t> system_identifier;
+    std::optional<std::uint32_t> catalog_version;
     std::optional<std::string> cluster_state;   // "in production", "shut down", "in archive recovery", ...
     std::optional<Timeline> timeline;           // of the latest checkpoint; stays old after a promotion (FACTS.md 25)
     std::optional<Lsn> checkpoint;              // where the latest checkpoint is
@@ -28,6 +29,10 @@ struct ControlData {
 
 // From its output in the C locale. Lines that are not known, or not there, are left out.
 ControlData parse_control_data(std::string_view output);
+
+// pg_controldata prints values for any bytes, and only warns. It also warns of a file of another major version, or one
+// that the server is just writing; their system identifier is right, and must still protect that directory.
+bool is_destroyed(const ControlData& data, std::string_view messages);
 
 // Runs bin_dir/pg_controldata and waits for it; for the child that looks after the data directory.
 Result<ControlData> read_control_data(const std::string& bin_dir, const std::string& data_dir);

@@ -444,6 +444,29 @@ TEST(ControlData, ParsesWhatPgControldataPrints) {
     EXPECT_FALSE(parse_control_data("garbage\n: \n").system_identifier);
 }
 
+TEST(ControlData, TellsADestroyedFileFromOneOfAnotherVersion) {
+    const auto with_catalog = [](const std::string& version) {
+        return parse_control_data("Catalog version number:               " + version + "\n");
+    };
+    for (const auto* warning :
+         {"WARNING: Calculated CRC checksum does not match value stored in file.",
+          "pg_controldata: warning: calculated CRC checksum does not match value stored in control file"}) {
+        EXPECT_TRUE(is_destroyed(with_catalog("0"), warning));
+        EXPECT_TRUE(is_destroyed(with_catalog("4294967295"), warning));
+        EXPECT_FALSE(is_destroyed(with_catalog("202506291"), warning));
+    }
+    EXPECT_FALSE(is_destroyed(with_catalog("302307241"), ""));  // forks number their catalogs in their own way
+}
+
+TEST_F(DataDirectoryTest, ZeroedControlFileHasNoSystemIdentifier) {
+    place.bin_dir = test::bin_dir();
+    ::mkdir(in("global").c_str(), 0700);
+    put(in("global/pg_control"), std::string(8192, '\0'));
+    const auto host = inspect(place);
+    EXPECT_EQ(host.system_identifier, std::nullopt);
+    EXPECT_NE(host.message.find("pg_control is damaged"), std::string::npos) << host.message;
+}
+
 TEST(ControlData, KnowsAnUnfinishedCopyInEitherNotation) {
     const auto copied_from = [](const std::string& lsn) {
         return parse_control_data("Backup start location:                " + lsn + "\n").copied_from;
