@@ -39,8 +39,8 @@ class RollingRestart(WithWitness):
             restart = background.submit(self.pgcm, "restart", "--rolling", "--yes")
             until("the standby stops", lambda: self.standby.postmaster() != postmaster)
             self.cluster.lose_host(self.standby)
-            for segment in self.standby.data.glob("pg_wal/0*"):
-                segment.unlink()
+            # The agent would repair most other damage by itself, such as lost WAL.
+            (self.standby.data / "global/pg_control").write_bytes(bytes(8192))
             self.cluster.start_agents(self.standby)
             self.pgcm("operation", "--cancel").expect(0)
             self.assertIn(f"cancelled while {self.standby.name} is down", restart.result().expect(130).err)
