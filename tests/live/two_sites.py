@@ -110,12 +110,18 @@ class TwoSites(NetworkCluster):
     def wal_on_the_link(self, nodes, rows=12_000):
         """As a multiple of what the primary writes for so many rows of 1 kB."""
         primary = self.primary()
-        start, sent = primary.value("SELECT pg_current_wal_lsn()"), self.network.bytes_to_site()
-        primary.sql("CREATE TABLE IF NOT EXISTS bulk (filler text);"
-                    f"INSERT INTO bulk SELECT repeat('x', 1000) FROM generate_series(1, {rows})", 60)
-        end = primary.value("SELECT pg_current_wal_lsn()")
-        for node in nodes:
-            until("the replay", lambda: node.value(f"SELECT pg_last_wal_replay_lsn() >= '{end}'"), 120)
+
+        def replicate(count):
+            primary.sql("CREATE TABLE IF NOT EXISTS bulk (filler text);"
+                        f"INSERT INTO bulk SELECT repeat('x', 1000) FROM generate_series(1, {count})", 60)
+            lsn = primary.value("SELECT pg_current_wal_lsn()")
+            for node in nodes:
+                until("the replay", lambda: node.value(f"SELECT pg_last_wal_replay_lsn() >= '{lsn}'"), 120)
+            return lsn
+
+        # A new stream first repeats the current segment from its beginning, which is no WAL of these rows.
+        start, sent = replicate(1), self.network.bytes_to_site()
+        end = replicate(rows)
         return (self.network.bytes_to_site() - sent) / float(primary.value(f"SELECT '{end}'::pg_lsn - '{start}'"))
 
     def wait_for_kept_node(self, primary):
