@@ -27,7 +27,7 @@ def estimate(entry: Entry) -> tuple[float, float]:
     if "hosts" in entry.values("needs"):
         return 300, 240
     if entry.group == "sites":
-        return 400, 320  # six nodes, and a link that is emulated in user space
+        return 350, 125  # six nodes, and a link that is emulated in user space
     return (120, 70) if "cluster" in entry.labels else (30, 30 * entry.cores)
 
 
