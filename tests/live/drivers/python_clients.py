@@ -1,4 +1,7 @@
-"""Clients with psql, psycopg2, psycopg 3 and asyncpg, written as docs/clients.md advises. See driver_clients.py."""
+"""Clients with psql, psycopg2, psycopg 3 and asyncpg, written as docs/clients.md advises. See driver_clients.py.
+
+Only the package group `drivers` has the last two, so the clients that use them import them.
+"""
 import asyncio
 import itertools
 import os
@@ -7,8 +10,6 @@ import sys
 import threading
 import time
 
-import asyncpg
-import psycopg
 import psycopg2
 
 PSQL = "/usr/lib/postgresql/15/bin/psql"
@@ -56,11 +57,13 @@ class Psycopg2:
 
 class Psycopg3(Psycopg2):
     def __init__(self, dsn, is_pooled):
+        import psycopg
         self.connection = psycopg.connect(dsn, autocommit=True, **({"prepare_threshold": None} if is_pooled else {}))
 
 
 class Asyncpg:
     def __init__(self, dsn, is_pooled):
+        import asyncpg
         self.loop = asyncio.new_event_loop()
         options = {"statement_cache_size": 0} if is_pooled else {"timeout": 2}
         try:
