@@ -174,6 +174,50 @@ class Planned(PooledCluster):
         self.assertEqual([row["name"] for row in self.pgcm("pooler", "list").json["poolers"]], ["b1", "b2"])
 
 
+class StatusWaits(PooledCluster):
+    """The agents raise no alert in the first seconds of a pooler's fault, but its clients cannot commit."""
+
+    def assert_waits_for_pooler(self):
+        waited = self.cluster.pgcm(self.primary, "status", "--wait", "--timeout", "1s")
+        self.assertIn(waited.code, (1, 3), waited)
+        self.assertIn("pooler b1", waited.out + waited.err)
+
+    def assert_commits_after_the_wait(self):
+        self.pgcm("status", "--wait", "--timeout", "60s")
+        self.assertEqual(self.pooler.writes_to(), self.cluster.primary().host)
+
+    def test_pooler_is_down(self):
+        self.pooler.kill()
+        try:
+            self.assert_waits_for_pooler()
+        finally:
+            self.pooler.start()
+        self.assert_commits_after_the_wait()
+
+    def test_restarted_pooler_points_at_a_standby(self):
+        if self.primary.name == "p1":  # where it points after a start
+            self.pgcm("switchover", "--yes")
+            self.pgcm("status", "--wait", "--timeout", "60s")
+        primary = self.cluster.primary()
+        (self.pooler.dir / f"pgcm-{primary.host}-{primary.port}.ini").unlink()
+        self.pooler.kill()
+        self.pooler.start()
+        try:
+            self.assert_waits_for_pooler()
+        finally:
+            self.pooler.write_files()
+        self.assert_commits_after_the_wait()
+
+    def test_user_without_a_password_for_the_console_relies_on_the_agents(self):
+        passfile = self.cluster.dir / ".pgpass"
+        entries = passfile.read_text()
+        self.addCleanup(passfile.write_text, entries)
+        password = next(line for line in entries.splitlines() if ":pgcm:" in line).rpartition(":")[2]
+        passfile.write_text("".join(f"*:{node.port}:*:pgcm:{password}\n" for node in self.cluster))
+        waited = self.pgcm("status", "--wait", "--timeout", "60s")
+        self.assertIn("could not connect to the console of pooler b1", waited.err)
+
+
 class TwoNodes(PooledCluster):
     """Without a third vote, a primary that is cut off keeps running."""
     size = 2
