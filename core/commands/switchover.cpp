@@ -353,13 +353,27 @@ class SwitchoverCommand {
     // After a hand-over that has failed, the target may still win an election. Only a strict one keeps all commits.
     asio::awaitable<Result<void>> verify_no_wal_lost(server::ServerConnection& fresh) {
         if (config_.policy.sync_strict) co_return Result<void>{};
-        const auto answer = co_await fresh.ask("SELECT pg_catalog.pg_last_wal_replay_lsn()");
-        const auto replayed = answer ? parse_lsn(answer->single().value_or("")) : std::nullopt;
-        if (!replayed || *replayed >= last_flushed_) co_return Result<void>{};
+        const auto replayed = co_await read_end_of_replay(fresh);
+        if (!replayed)
+            co_return fail(
+                ErrorCode::timeout,
+                fmt::format("{} was promoted, but does not show whether it has all WAL of {}", to_.str(), from_.str()),
+                "pgcm status; pgcm history");
+        if (*replayed >= last_flushed_) co_return Result<void>{};
         co_return fail(
             fmt::format("{} is primary by a failover, and may lack commits: it has the WAL of {} up to {} of {}",
                         to_.str(), from_.str(), to_string(*replayed), to_string(last_flushed_)),
-            "on " + from_.str() + ": `pgcm history` shows why, and where the rest of the WAL was saved");
+            "on " + from_.str() + ": `pgcm history` shows why and, after its rejoin, whether the rest was saved");
+    }
+
+    // Of a promoted server, that is where its timeline begins.
+    asio::awaitable<std::optional<Lsn>> read_end_of_replay(server::ServerConnection& fresh) {
+        for (const auto until = clock_.now() + options_.lasts; clock_.now() < until;) {
+            const auto answer = co_await fresh.ask("SELECT pg_catalog.pg_last_wal_replay_lsn()");
+            if (answer) co_return parse_lsn(answer->single().value_or(""));
+            co_await server::pause_for(outage_interval);
+        }
+        co_return std::nullopt;
     }
 
     // For clients, the outage lasts until the new primary has its synchronous standbys. False after the timeout.
@@ -399,7 +413,7 @@ class SwitchoverCommand {
     Result<void> came_back(const std::string& answer) {
         if (auto no = declined(answer)) return fail(std::move(*no));
         return fail(fmt::format("{} did not take over, and {} is primary again", to_.str(), from_.str()),
-                    "on " + to_.str() + ": journalctl -u pgcm-watch");
+                    "on " + from_.str() + " and " + to_.str() + ": journalctl -u pgcm-watch");
     }
 
     asio::awaitable<Result<void>> wait_for_follower(server::ServerConnection& fresh) {
