@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/case_conv.hpp>
 
 #include "failover/agent_reports.hpp"
 #include "failover/contact.hpp"
@@ -67,6 +68,12 @@ bool runs_operation(const Observation& primary, const View& view) {
 
 bool can_replicate(const Observation& node, const View& view) {
     return std::ranges::count(host_alerts_of(node, view), AlertCode::replication_refused, &Alert::code) == 0;
+}
+
+// A standby that does not stream under its node's name may be any of the listed ones.
+bool may_be_listed(const Observation& standby, const Observation& primary, const SyncSet& set) {
+    const auto name = boost::to_lower_copy(application_name(standby.node), std::locale::classic());
+    return set.all || std::ranges::count(set.names, name) > 0 || !is_named(standby, primary);
 }
 
 // It could not do its part in a failover.
@@ -146,7 +153,9 @@ class LossAnalysis {
         const auto names = read_sync_names(primary_.synchronous_standby_names.value_or(""));
         if (!names) return;
         const auto confirms = [&](const Observation& node) {
-            return is_streaming_standby(node) && may_be_waited_for(node.node, primary_.node, policy_);
+            // Without sync.strict, the agent changes the names only after sync.degrade_after.
+            return is_streaming_standby(node) && may_be_waited_for(node.node, primary_.node, policy_) &&
+                   (policy_.sync_strict || may_be_listed(node, primary_, *names));
         };
         const bool has_enough_standbys = std::ranges::count_if(view_.nodes, confirms) >= names->count;
         const auto is_left = [&](const Observation* server) { return survives(*server); };

@@ -265,6 +265,28 @@ TEST(Outlook, CommitsWaitUntilALostStandbyIsDropped) {
     EXPECT_NE(three.without("c"), "a 0");
 }
 
+TEST(Outlook, OnlyAListedStandbyReplacesALostOneAtOnce) {
+    Cluster three{cluster_of(0b111)};
+    three.a().synchronous_standby_names = "ANY 1 (c)";
+    EXPECT_EQ(three.without("b"), "a 0");
+    EXPECT_NE(three.without("c"), "a 0");
+    three.a().synchronous_standby_names = "ANY 1 (*)";
+    EXPECT_EQ(three.without("c"), "a 0");
+
+    three.policy.sync_mode = SyncMode::off;
+    three.a().synchronous_standby_names = "ANY 1 (c, east)";
+    EXPECT_EQ(three.without("c"), "commits_would_wait a;");
+    three.policy.nodes[0].addresses = {{"a", 5432}};
+    three.a().replicas->front().application_name = "east";
+    three.b().upstream = Address{"a", 5432};
+    three.b().wal_receiver = WalReceiver{"streaming", "a", 5432, {}, Timeline{1}, 0ms};
+    EXPECT_EQ(three.without("c"), "a 0");
+
+    Cluster strict;
+    strict.a().synchronous_standby_names = "ANY 1 (c)";
+    EXPECT_EQ(strict.without("c"), "a 0") << "its agent lists the other one at once";
+}
+
 TEST(Outlook, ANewPrimaryWaitsForTheStandbysThatItNamesIfSomeAreLeft) {
     const auto delay = [](Cluster cluster, const char* names) {
         const auto outage = [&] { return outlook_without(called("a"), cluster.view, cluster.policy).outage.value(); };
