@@ -415,6 +415,12 @@ TEST_F(SlotPlanTest, the_ledger_survives_a_restart_and_a_damaged_one_is_empty) {
         EXPECT_TRUE(parse_slot_ledger(text).empty()) << text;
 }
 
+TEST_F(SlotPlanTest, a_ledger_of_release_0_2_0_opens_whole) {
+    const auto stored = parse_slot_ledger(R"({"schema": "pgcm.slots/1", "slots": {
+        "barman": {"consumer_node": "a", "left_at": "0/3000000", "origin": "copy"}}})");
+    EXPECT_EQ(stored, (SlotLedger{{"barman", {SlotOrigin::copy, Lsn{0x3000000}, "a"}}}));
+}
+
 TEST_F(SlotPlanTest, only_a_copy_that_is_kept_current_is_left_out_of_alerts) {
     const auto is_current = [&](const std::string& name) {
         return is_current_slot_copy(slot_of(b(), name), b(), view, policy, 2 * segment_bytes);
