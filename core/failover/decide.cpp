@@ -1,5 +1,6 @@
 #include "failover/decide.hpp"
 
+#include "failover/adoption.hpp"
 #include "failover/conflict.hpp"
 #include "failover/decision_context.hpp"
 #include "failover/elect.hpp"
@@ -234,6 +235,7 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
         (local->role == Role::primary ? decide_primary : decide_standby)(context);
     keep_lost_commits(context);
     keep_forgotten_promise(context);
+    keep_tagged_promise(context);
     std::erase_if(context.decision.actions, [&](const Action& action) {
         return action.kind != ActionKind::fence && action.kind != ActionKind::switchover &&
                waits_after_failure(context, action.kind);

@@ -2,6 +2,7 @@
 // "Failover by promises").
 #include <algorithm>
 
+#include "failover/adoption.hpp"
 #include "failover/conflict.hpp"
 #include "failover/contact.hpp"
 #include "failover/decide.hpp"
@@ -29,13 +30,6 @@ milliseconds time_per_rank(const Policy& policy) {
 // At least one round trip to that node. A probe that took longer included a login, or waited for a busy server.
 milliseconds round_trip_to(const Observation* node) {
     return node == nullptr ? 0ms : std::min<milliseconds>(to_ms(node->took), 400ms);
-}
-
-// It was asked to promote its server, which may still do so: until then it cannot promise that somebody else leads.
-bool may_be_promoted_yet(const DecisionContext& context) {
-    const auto& [view, state, policy, local, serving, decision] = context;
-    return state.promotes && !state.promotes->only_planned && view.host &&
-           view.host->postmaster_pid == state.promotes->postmaster_pid;
 }
 
 // Its standbys take the next timeline for that of the announced promotion. So it announces none while it may still
@@ -304,6 +298,8 @@ Term term_to_ask(const DecisionContext& context, const Progress& own) {
         if (voter->mark) others = std::max(others, voter->mark->term);
     }
     for (const auto& node : view.nodes) {
+        if (const auto tagged = tagged_promise(node, policy); tagged && tagged->to != local.node)
+            others = std::max(others, tagged->term);
         const auto word = node.node == local.node ? std::nullopt : word_of(node.node, view, policy);
         if (!word || asks_in_vain(node, *word, own)) continue;
         others = std::max(others, word->above);
@@ -336,10 +332,7 @@ bool has_promises(DecisionContext& context, const Progress& own, bool handed) {
     seek_third_promise(context);
     // To get the votes takes as long as to end the streams of those who have promised.
     if (handed || promised_at_all(term, view, policy) >= needed) wish_promised(context);
-    if (const auto* unwatched = attached_unwatched(view, policy)) {
-        context.say(Rule::agent_missing, unwatched->node);
-        context.act(ActionKind::adopt, unwatched->node);
-    }
+    adopt_standby(context, term);
     context.say(Rule::promises_sought, local.node,
                 {{"given", given}, {"needed", needed}, {"term", std::int64_t{term}}});
     return false;
@@ -463,7 +456,7 @@ void say_word(DecisionContext& context) {
     // For the next primary that is lost it asks for another term. One that it was promoted with stays promised: else a
     // node could return to the primary before it.
     const bool is_unused = bound_by(state) < state.asked;
-    if (!serving.empty() && is_unused && !may_be_promoted_yet(context)) word.free = state.asked;
+    if (!serving.empty() && is_unused && !may_be_promoted_yet(view, state)) word.free = state.asked;
     const auto reached = vouched_for(context);
     const bool is_promoted = state.operation == name_of(ActionKind::promote);
     // Others would ask in the place of a candidate that falls silent.
@@ -534,7 +527,7 @@ void elect_by_promises(DecisionContext& context, bool sync_ready) {
     const bool holds_locks = view.lease && view.lease->locked_since;
     if (holds_locks && state.asked != 0 && view.lease->term == state.asked) wish_promised(context);
     const auto asks = best_asking(context);
-    if (asks && !may_be_promoted_yet(context)) return give_promise(context, asks->promise);
+    if (asks && !may_be_promoted_yet(view, state)) return give_promise(context, asks->promise);
     if (asks && policy.managed && view.at >= lost_at + ripening(policy.lease_ttl))
         return cancel_promotion(context, asks->promise.term);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "failover/adoption.hpp"
 #include "failover/lease_validity.hpp"
 #include "failover/promises.hpp"
 #include "failover/sites.hpp"
@@ -36,9 +37,12 @@ void assert_elected(const View& view, const State& state, const Policy& policy) 
 }
 
 // PROTOCOL.md, "Failover by promises", rules 1 and 2.
-void assert_promises(const View& view, const State& state, const Decision& decision) {
+void assert_promises(const View& view, const State& state, const Policy& policy, const Decision& decision) {
     const auto& given = decision.promises;
-    if (given && given->to != view.local) PGCM_ASSERT(given->term > std::max(bound_by(state), state.asked));
+    if (given && given->to != view.local) {
+        PGCM_ASSERT(given->term > bound_by(state));
+        PGCM_ASSERT(given->term > state.asked || given == tagged_promise(*view.local_node(), policy));
+    }
 
     const auto& published = decision.says.promise;
     if (!published || published->to == view.local) return;
@@ -55,7 +59,7 @@ void assert_invariants(const View& view, const State& state, const Policy& polic
     }
     if (decides_to(decision, ActionKind::start) && view.host->directory_role == DataDirectoryRole::primary)
         assert_leased(view, policy, decision);
-    assert_promises(view, state, decision);
+    assert_promises(view, state, policy, decision);
 
     // PROTOCOL.md, "Sites".
     const bool asks_for_promises = decision.promises && decision.promises->to == view.local;

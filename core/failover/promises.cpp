@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "failover/adoption.hpp"
 #include "failover/elect.hpp"
 #include "failover/repair.hpp"
 #include "failover/starting_standby.hpp"
@@ -19,13 +20,6 @@ std::vector<NodeName> all_nodes(const Policy& policy) {
     return names;
 }
 
-// It has no agent, and streams from the local node: it acknowledges nothing to another primary.
-bool is_adopted(const Observation& node, const Observation& local, const Policy& policy) {
-    const auto* own = policy.find(local.node);
-    return own != nullptr && node.sessions && !has_session(node, agent_session(node.node)) &&
-           receives_from(node, *own) && position(node) && position(node) <= position(local);
-}
-
 // Of that term, to the local node, its own included.
 template <class Counts>
 std::int64_t count_promises(Term term, const View& view, const Policy& policy, Counts counts) {
@@ -33,7 +27,7 @@ std::int64_t count_promises(Term term, const View& view, const Policy& policy, C
     return 1 + std::ranges::count_if(view.nodes, [&](const Observation& node) {
                if (node.node == local.node) return false;
                const auto word = word_of(node.node, view, policy);
-               if (!word) return is_adopted(node, local, policy);
+               if (!word) return is_adopted(node, term, view, policy);
                return word->promise == Promise{term, local.node} && counts(*word);
            });
 }
@@ -108,6 +102,11 @@ void record_promise(State& state, const Promise& promise) {
     // Only the last promise is stored. Releasing it would also release an earlier one, which its candidate may use.
     state.promise_is_final = state.promise && state.promise->term > bound_by_wal(state);
     state.promise = promise;
+}
+
+bool may_be_promoted_yet(const View& view, const State& state) {
+    return state.promotes && !state.promotes->only_planned && view.host &&
+           view.host->postmaster_pid == state.promotes->postmaster_pid;
 }
 
 bool is_free(const Promise& promise, const View& view, const Policy& policy) {
@@ -242,6 +241,8 @@ Term highest_term(const View& view, const State& state, const Policy& policy) {
     for (const auto* voter : view.voters())
         highest = std::max({highest, voter->vote ? voter->vote->term : 0, voter->mark ? voter->mark->term : 0});
     if (!state.by_promises) return highest;
+    for (const auto& node : view.nodes)
+        highest = std::max(highest, tagged_promise(node, policy).value_or(Promise{}).term);
     for (const auto& node : policy.nodes)
         if (const auto word = word_of(node.name, view, policy))
             highest = std::max({highest, word->above, word->promise ? word->promise->term : 0});

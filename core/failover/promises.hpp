@@ -20,6 +20,8 @@ bool elects_by_promises(const State& before, const View& view, const Policy& pol
 
 // The node gives this promise to another one, in the place of its last.
 void record_promise(State& state, const Promise& promise);
+// The local server was asked to promote itself, and may still do so: until then the node promises nothing.
+bool may_be_promoted_yet(const View& view, const State& state);
 // The candidate says that it will never lead with the term that it was promised.
 bool is_free(const Promise& promise, const View& view, const Policy& policy);
 

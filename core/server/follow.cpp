@@ -3,6 +3,7 @@
 #include <boost/asio/experimental/awaitable_operators.hpp>
 #include <boost/asio/this_coro.hpp>
 
+#include "model/promise_tag.hpp"
 #include "server/alter_system.hpp"
 #include "server/lost_node.hpp"
 #include "server/operation_runner.hpp"
@@ -392,7 +393,13 @@ Detail point_here(Site& site, ServerConnection& standby, const AdoptRequest& req
                        fmt::format("before PostgreSQL 13, {} needs a restart for this", standby.called()),
                        "start its agent, or point it at this node by hand");
     const auto current = Conninfo::parse(present->single().value_or("")).value_or(Conninfo{});
-    const auto wanted = replication_conninfo(current, request.self, "", request.node);
+    auto wanted = replication_conninfo(current, request.self, "", request.node);
+    if (!request.tag.empty()) {
+        if (current.get(promise_tag_keyword) != request.tag && tagged_term(current.str()) >= tagged_term(request.tag))
+            co_return fail(ErrorCode::refused, fmt::format("another candidate has adopted {}", standby.called()),
+                           "the agent will repeat the election");
+        wanted.set(promise_tag_keyword, request.tag);
+    }
     const Parameters settings{{"primary_slot_name", request.slot}, {"primary_conninfo", wanted.str()}};
     const auto set = co_await alter_and_reload(standby.session(), settings, site.command_timeout);
     if (!set) co_return fail(set.error());

@@ -118,9 +118,10 @@ asio::awaitable<Result<std::string>> sync_slots(Site& site, std::string own);
 
 struct AdoptRequest {
     NodeName node;
-    Conninfo standby;  // how we reach it
-    Conninfo self;     // how it reaches the local server
-    std::string slot;  // its own, which the local server gets; empty: none
+    Conninfo standby;   // how we reach it
+    Conninfo self;      // how it reaches the local server
+    std::string slot;   // its own, which the local server gets; empty: none
+    std::string tag{};  // the promise that is made for it (model/promise_tag.hpp); empty: none
 };
 // Points a standby whose agent is gone at the local server, by SQL alone, and sees that it streams from here: then it
 // acknowledges nothing to the old primary. The local server may be a standby itself. Refused before PostgreSQL 13.

@@ -4,6 +4,7 @@
 #include <boost/asio/this_coro.hpp>
 #include <csignal>
 
+#include "model/promise_tag.hpp"
 #include "model/view.hpp"
 #include "os/process.hpp"
 #include "os/server_processes.hpp"
@@ -58,9 +59,16 @@ Detail ask_for_promotion(Site& site, ServerConnection& local, const PromoteReque
         const auto said = co_await local.order("set application_name on", "SET application_name = " + name);
         if (!said) co_return fail(said.error());
     }
-    const auto may = co_await local.get("query", "SELECT 1" + while_it_lives(request.only_while));
+    // NULL without the privilege to read it, and then the cluster does not elect by promises.
+    const std::string read_upstream =
+        "SELECT CASE WHEN pg_catalog.pg_has_role('pg_read_all_settings', 'USAGE')"
+        " THEN pg_catalog.current_setting('primary_conninfo') END";
+    const auto may = co_await local.get("query", read_upstream + while_it_lives(request.only_while));
     if (!may) co_return fail(may.error());
     if (may->rows.empty()) co_return fail(ErrorCode::refused, taken_back);
+    if (request.allowed && request.term != 0 && tagged_term(may->single().value_or("")) >= request.term)
+        co_return fail(ErrorCode::refused, "another candidate has adopted this standby",
+                       "the agent will repeat the election");
     const auto& settings = site.server.settings();
     if (!command.empty())
         co_return co_await run_promotion(site, from(command, placeholders_for(settings, site.node, Conninfo{})));

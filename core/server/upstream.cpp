@@ -6,6 +6,7 @@
 #include <boost/asio/this_coro.hpp>
 #include <cstdlib>
 
+#include "model/promise_tag.hpp"
 #include "os/host.hpp"
 #include "server/alter_system.hpp"
 #include "server/replay_progress.hpp"
@@ -235,6 +236,7 @@ Conninfo replication_conninfo(const Conninfo& current, const Conninfo& upstream,
     // For PostgreSQL 17 and later, which copy the logical slots by it; a stream of WAL has no database.
     if (const auto dbname = upstream.get("dbname")) made.set("dbname", *dbname);
     made.set("application_name", application_name(node));
+    if (tagged_term(made.get(promise_tag_keyword).value_or("")) != 0) made.set(promise_tag_keyword, "");
     return made;
 }
 

@@ -43,12 +43,13 @@ endif()
 # The same seeds in every run, so that the result depends on the code alone.
 math(EXPR sample "${worlds} / 20")
 pgcm_sim_test(fixed_usual default sim --worlds ${sample})
-foreach(kind adopted timers growing witnessed reconfigured defaults maintained etcd liveness mixed guaranteed adaptive sites)
+foreach(kind adopted timers growing witnessed reconfigured defaults elections maintained etcd liveness mixed guaranteed adaptive sites)
     pgcm_sim_test(fixed_${kind} default sim --${kind} --worlds ${sample})
 endforeach()
 
 pgcm_sim_test(fresh_worlds random ${CMAKE_CURRENT_SOURCE_DIR}/fresh $<TARGET_FILE:sim> --worlds ${worlds})
 pgcm_sim_test(fresh_defaults random ${CMAKE_CURRENT_SOURCE_DIR}/fresh $<TARGET_FILE:sim> --defaults --worlds ${worlds})
+pgcm_sim_test(fresh_elections random ${CMAKE_CURRENT_SOURCE_DIR}/fresh $<TARGET_FILE:sim> --elections --worlds ${worlds})
 pgcm_sim_test(adopted_worlds random sim --adopted --worlds ${worlds})
 pgcm_sim_test(worlds_without_lease random sim --timers --worlds ${worlds})
 math(EXPR growing "${worlds} / 2")  # they are longer

@@ -149,11 +149,12 @@ void Agent::looked(std::size_t target, BootTime asked, Came came, Observation se
         case Came::nothing: seen.reach = Reach::silent; break;
     }
     seen.lossy = shows_packet_loss(world_, node_, static_cast<int>(target)) ? 10 : 0;
-    const bool changed =
-        before.reach != seen.reach || before.role != seen.role || before.timeline != seen.timeline ||
-        before.synchronous_standby_names != seen.synchronous_standby_names || before.upstream != seen.upstream ||
-        before.replicas != seen.replicas || before.pause != seen.pause || before.switchover != seen.switchover ||
-        before.sessions != seen.sessions || before.rules != seen.rules || before.members != seen.members;
+    const bool changed = before.reach != seen.reach || before.role != seen.role || before.timeline != seen.timeline ||
+                         before.synchronous_standby_names != seen.synchronous_standby_names ||
+                         before.primary_conninfo != seen.primary_conninfo || before.replicas != seen.replicas ||
+                         before.pause != seen.pause || before.switchover != seen.switchover ||
+                         before.sessions != seen.sessions || before.rules != seen.rules ||
+                         before.members != seen.members;
     before = std::move(seen);
     if (std::ssize(voters_) != world_.count()) show(before);
     if (static_cast<int>(target) == node_ && before.reach != Reach::accepting) look_at_host();

@@ -151,6 +151,7 @@ void Agent::come_back(const RunningHandOver& running) {
         if (running->over) return;
         if (own.state == ServerState::down && !world_.host(node_).disk_stuck) {
             own.upstream = running->to;
+            own.promise_tag.clear();
             own.names_itself = true;
             own.slots.assign(own.slots.size(), false);
             world_.start_server(node_);

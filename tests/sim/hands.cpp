@@ -9,6 +9,7 @@
 #include "failover/manual_checks.hpp"
 #include "failover/sites.hpp"
 #include "failover/sync_record.hpp"
+#include "model/promise_tag.hpp"
 #include "observe.hpp"
 
 namespace pgcm::sim {
@@ -107,12 +108,16 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                 world_.point_at(node_, std::nullopt, mine_told(done));
             });
         case ActionKind::adopt:
-            return step(8ms, [this, done, node = number_of(*action.node)] {
+            return step(8ms, [this, done, node = number_of(*action.node), tag = action.value] {
                 auto& standby = world_.server(node);
                 if (!world_.reaches(node_, node) || standby.state != ServerState::up || standby.primary)
                     return done(&failed);
+                const bool is_taken = standby.upstream && standby.promise_tag != tag &&
+                                      tagged_term(standby.promise_tag) >= tagged_term(tag);
+                if (!tag.empty() && is_taken) return done(&failed);
                 world_.server(node_).slots[static_cast<std::size_t>(node)] = true;
                 world_.point_at(node, node_, mine_told(done));
+                standby.promise_tag = tag;
                 step(10s, [done] { done(&failed); });  // tcp_user_timeout, if the standby's host is lost meanwhile
             });
         case ActionKind::stop: return world_.stop_server(node_, false, mine(of_this_work([done] { done(nullptr); })));
@@ -271,6 +276,9 @@ void Agent::promote(std::function<void(const Error*)> done) {
         auto& server = world_.server(node_);
         if (!failover_->may_promote(now()) || server.state != ServerState::up || server.primary) return done(&failed);
         if (by_word && server.words.empty()) return done(&failed);
+        const auto adopted_in = server.upstream ? tagged_term(server.promise_tag) : 0;
+        if (failover_->lease() != nullptr && adopted_in >= std::max<Term>(failover_->promotion_term(now()), 1))
+            return done(&failed);
         world_.promotion_asked(node_, decided);
         server.term = failover_->lease() != nullptr ? failover_->lease()->seen(now()).term : server.term;
         world_.promote_server(node_);

@@ -206,6 +206,8 @@ Options parse(const std::vector<std::string>& words) {
             options.kind = Worlds::maintained;
         else if (*word == "--defaults")
             options.kind = Worlds::defaults;
+        else if (*word == "--elections")
+            options.kind = Worlds::elections;
         else if (*word == "--liveness")
             options.kind = Worlds::liveness;
         else if (*word == "--mixed")

@@ -105,6 +105,7 @@ Observation observe(World& world, Server& server, int number) {
     if (server.upstream) {
         seen.upstream = Address{node_name(*server.upstream).str(), 5432};
         seen.primary_conninfo = "host=" + node_name(*server.upstream).str();
+        if (!server.promise_tag.empty()) *seen.primary_conninfo += " fallback_application_name=" + server.promise_tag;
     } else {
         seen.primary_conninfo = "";
     }

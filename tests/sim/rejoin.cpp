@@ -115,6 +115,7 @@ void Agent::start_copy_of(int to, const std::function<void(const Error*)>& done)
     own.rewinding = own.damaged = own.has_unfinished_rejoin = false;
     if (own.fails != Unnamed::replicates) own.fails.reset();
     own.upstream = to;
+    own.promise_tag.clear();
     own.names_itself = true;
     own.slots.assign(own.slots.size(), false);  // neither pg_rewind nor a clone leaves any
     source.slots[static_cast<std::size_t>(node_)] = true;

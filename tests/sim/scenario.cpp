@@ -645,6 +645,13 @@ void draw_losses_in_turn(Scenario& scenario, Time until) {
     if (dice.chance(0.3)) scenario.faults.push_back({at + dice.between(-1s, 5s), K::forget, 2, 0, 0s});
 }
 
+Scenario draw_election(std::uint64_t seed) {
+    Dice dice{seed};
+    auto setting = draw_new_cluster(dice);
+    if (dice.chance(0.2)) make_adaptive(setting, dice);
+    return disturbed_election(seed, std::move(setting));
+}
+
 Scenario draw_calm(std::uint64_t seed) {
     using K = FaultKind;
     static const std::vector<K> bag{K::pause_host,    K::pause_agent, K::crash_agent, K::restart_agent, K::cut_both,
@@ -684,6 +691,7 @@ Scenario draw_calm(std::uint64_t seed) {
 
 Scenario draw(std::uint64_t seed, Worlds worlds) {
     if (worlds == Worlds::sites) return with_sites(draw(seed, Worlds::defaults));
+    if (worlds == Worlds::elections) return draw_election(seed);
     if (worlds == Worlds::timers) return draw_without_lease(seed);
     if (worlds == Worlds::liveness) return draw_liveness(seed);
     if (worlds == Worlds::mixed) return draw_mixed(seed);

@@ -188,6 +188,7 @@ enum class Worlds {
     reconfigured,  // while cluster-wide keys change
     defaults,      // strict, as `pgcm init` and `pgcm join` leave a cluster; half of them with the default timings
     maintained,    // the same with a standby that is in maintenance or nofailover
+    elections,     // strict or adaptive, with all faults in one election
     etcd,          // with the lease in etcd, also while that begins or ends
     liveness,      // a minority stays broken, while repairs are slow, WAL is recycled and links are long
     guaranteed,    // defects stay, and a host dies that the guarantee says may fail
@@ -199,6 +200,8 @@ enum class Worlds {
 Scenario draw(std::uint64_t seed, Worlds worlds = Worlds::usual);
 // Of Worlds::sites, with the faults of a world of Worlds::defaults.
 Scenario with_sites(Scenario scenario);
+// Of Worlds::elections.
+Scenario disturbed_election(std::uint64_t seed, Setting setting);
 std::string write(const Scenario& scenario);
 // Of the text above a line of dashes. Throws std::runtime_error with the line.
 Scenario read(const std::string& text);

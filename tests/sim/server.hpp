@@ -74,6 +74,7 @@ struct Server {
     std::vector<Record> wal;
     std::size_t replayed = 0;
     std::optional<int> upstream;
+    std::string promise_tag;  // in primary_conninfo
     std::string sync_names;
     std::string waits_by;                  // what commits wait by: sync_names, or those before (Setting::late_names)
     int names_read = 0, names_heeded = 0;  // how often, and which of those readings `waits_by` is

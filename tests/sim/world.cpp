@@ -221,6 +221,7 @@ void World::replay_own(int node) {
 // its walreceiver goes on, and acknowledges.
 void World::point_at(int node, std::optional<int> upstream, std::function<void(bool)> done) {
     server(node).upstream = upstream;
+    server(node).promise_tag.clear();
     server(node).names_itself = true;
     end_receiver(node, server(node).life, schedule.now() + 10s, std::move(done));
 }

@@ -158,6 +158,7 @@ void SimulatedHost::become_standby(const Server& data, int upstream) {
     copy.standby_signal = true;
     copy.led_last = false;
     copy.upstream = upstream;
+    copy.promise_tag.clear();
     copy.replayed = copy.wal.size();
     copy.sync_names = server.sync_names;
     copy.slots.assign(copy.slots.size(), false);

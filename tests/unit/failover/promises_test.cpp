@@ -288,22 +288,6 @@ TEST(Promises, LetADetachedStandbyFollowTheCandidateAtOnce) {
     EXPECT_TRUE(loss.decide().promises) << "the candidate had its time";
 }
 
-TEST(Promises, OfAStandbyWithoutAnAgentAreMadeForIt) {
-    Loss loss;
-    loss.ask(6);
-    loss.b().rules.clear();
-    loss.c().sessions.emplace();
-    EXPECT_EQ(loss.decide().actions, (std::vector{Action{ActionKind::adopt, called("c"), {}}}));
-    loss.c().mark->timeline = Timeline{1};
-    EXPECT_TRUE(loss.decide().actions.empty()) << "its WAL may be of another promotion";
-    loss.c().mark = the_mark;
-    loss.c().upstream = Address{"b", 5432};
-    loss.c().wal_receiver = WalReceiver{"streaming", "b", 5432, {}, Timeline{2}, 1ms};
-    EXPECT_EQ(loss.decide().wish.promised, 6U);
-    loss.c().received = Lsn{0x5001};
-    EXPECT_NE(loss.decide().wish.promised, 6U) << "it has more";
-}
-
 TEST(Promises, DoNotWaitForALostHost) {
     Loss loss;
     loss.view.at = start + 10s;

@@ -255,40 +255,4 @@ TEST_F(AnElectedCandidate, KeepsAskingDuringItsPromotionWhileItKnowsItsWal) {
     EXPECT_FALSE(status().promise);
 }
 
-struct AStandbyWithoutAnAgent : AsksForTerm6 {
-    AStandbyWithoutAnAgent() {
-        b().rules.clear();
-        c().sessions.emplace();
-        stream(c(), "b");
-    }
-
-    bool counts_as_promise() const { return promised_to_us(6, Progress{5, wal_end}, view, policy) == 2; }
-};
-
-TEST_F(AStandbyWithoutAnAgent, CountsOnceItStreamsFromTheCandidate) {
-    EXPECT_TRUE(counts_as_promise());
-
-    stream(c(), "a");
-    EXPECT_FALSE(counts_as_promise());
-    EXPECT_TRUE(plans(ActionKind::adopt));
-    EXPECT_TRUE(says_rule(Rule::agent_missing));
-}
-
-TEST_F(AStandbyWithoutAnAgent, DoesNotCountIfAnAgentMayRunThere) {
-    c().sessions->push_back(agent_session(called("c")));
-    EXPECT_FALSE(counts_as_promise());
-
-    c().sessions.reset();
-    EXPECT_FALSE(counts_as_promise());
-}
-
-TEST_F(AStandbyWithoutAnAgent, DoesNotCountIfItMayHaveMoreWal) {
-    c().received = Lsn{wal_end.value + 1};
-    EXPECT_FALSE(counts_as_promise());
-
-    c().received = wal_end;
-    c().replays_own_wal = true;
-    EXPECT_FALSE(counts_as_promise());
-}
-
 }  // namespace pgcm::failover::seeking_promises_test

@@ -387,6 +387,16 @@ TEST_F(OperationsTest, SetsSynchronousStandbyNames) {
     EXPECT_EQ(denied.error().hint, "GRANT ALTER SYSTEM ON PARAMETER synchronous_standby_names TO pgcm");
 }
 
+TEST(ReplicationConninfo, DropsOnlyAPromiseTag) {
+    const auto fallback_name_after = [](const std::string& name) {
+        const auto current = *Conninfo::parse("host=p2 fallback_application_name=" + name);
+        return replication_conninfo(current, *Conninfo::parse("host=p1"), "", *NodeName::make("p3"))
+            .get("fallback_application_name");
+    };
+    EXPECT_EQ(fallback_name_after("pgcm-promise:p2:6"), std::nullopt);
+    EXPECT_EQ(fallback_name_after("standby"), "standby");
+}
+
 TEST(ReplicationConninfo, KeepsTheUsersSettings) {
     const auto node = *NodeName::make("p ü");
     const auto parse = [](const char* text) { return *Conninfo::parse(text); };
