@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import subprocess
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Literal
 
@@ -60,6 +61,11 @@ def replace_file(path: Path, text: str) -> None:
     temporary.replace(path)
 
 
+def read_times(files: Iterable[Path]) -> dict[str, tuple[float, float]]:
+    rows = [line.split() for file in files for line in file.read_text().splitlines() if line[:1].isalpha()]
+    return {name: (float(wall), float(cpu)) for name, wall, cpu in rows}
+
+
 class Results:
     def __init__(self, source: Path, tree: str = "", stamp: str = "") -> None:
         self.stamp = stamp or edit_stamp(source)
@@ -96,7 +102,12 @@ class Results:
         (self.folder / f"{name}.json").unlink(missing_ok=True)
 
     def times(self) -> dict[str, tuple[float, float]]:
-        """The wall and CPU seconds of each entry's last pass on this machine, or else those of tests/times.txt."""
-        files = [*self.source.glob("tests/times.txt"), *self.root.glob("times/*.txt")]
-        rows = [line.split() for file in files for line in file.read_text().splitlines() if line[:1].isalpha()]
-        return {name: (float(wall), float(cpu)) for name, wall, cpu in rows}
+        """The wall and CPU seconds of each entry's last pass on this machine, or else those of tests/times.txt.
+
+        Where this machine has needed more CPU time than that file says, so will the entries that it has not run yet.
+        """
+        recorded = read_times(self.source.glob("tests/times.txt"))
+        measured = read_times(self.root.glob("times/*.txt"))
+        both = recorded.keys() & measured.keys()
+        slowdown = sum(measured[name][1] for name in both) / max(sum(recorded[name][1] for name in both), 1)
+        return {name: (wall, round(cpu * max(slowdown, 1), 1)) for name, (wall, cpu) in recorded.items()} | measured

@@ -18,7 +18,7 @@ import artifacts  # noqa: E402
 from entries import LIVE, SOURCE, Entry, live_classes, machine_has, registered  # noqa: E402
 from junit import write_junit  # noqa: E402
 from report import report  # noqa: E402
-from results import Results  # noqa: E402
+from results import Attempt, Results  # noqa: E402
 from schedule import SLOTS_PER_CORE, properties, run_queue  # noqa: E402
 
 
@@ -154,6 +154,13 @@ class Queue(unittest.TestCase):
                        for name in walls))
         self.assertEqual(self.trace(), ["long", "end", "short", "end", "alone", "end"])
         self.assertNotEqual(Results(self.source).times()["long"][0], walls["long"])
+
+    def test_a_slower_machine_is_not_overloaded_by_the_recorded_times(self):
+        (self.source / "tests/times.txt").write_text("passed 100 10\nnew 100 30\n")
+        results = Results(self.source)
+        for cpu, expected in ((20, 60), (5, 30)):
+            results.record("passed", Attempt("passed", 100, cpu, os.devnull))
+            self.assertEqual(results.times(), {"passed": (100, cpu), "new": (100, expected)})
 
     def test_two_sites_get_a_core_whatever_their_average(self):
         entry = Entry("switch", ["true"], ["sites"])
