@@ -156,6 +156,24 @@ class KilledAgent(Scenario):
     def test_after_pg_basebackup(self):
         self.kill_while_held("pg_basebackup", "after", rejoin__methods='["basebackup"]')
 
+    def test_amid_pg_basebackup(self):
+        """The child that streams its WAL does not notice the end of pg_basebackup, and would keep the node's slot."""
+        old = self.settle(rejoin__methods='["basebackup"]')
+        new = self.host_dies(old)
+        self.cluster.configure({"rejoin.max_rate": '"32kB"'}, [old])
+
+        def sessions_of_the_clone():
+            return sorted(row[0] for row in new.sql(
+                f"SELECT state FROM pg_stat_replication WHERE application_name = 'pgcm-clone/{old.name}'"))
+        self.cluster.start_agents(old)
+        until("the copy and its WAL stream", lambda: sessions_of_the_clone() == ["backup", "streaming"])
+        self.cluster.kill_agents(old)
+        until(lambda: f"the end of the sessions {sessions_of_the_clone()}", lambda: not sessions_of_the_clone())
+
+        self.cluster.configure({"rejoin.max_rate": '"none"'}, [old])
+        self.cluster.start_agents(old)
+        self.swap_is_finished(old, new)
+
     def test_in_the_middle_of_a_promotion(self):
         old = self.settle()
         timeline = old.timeline()

@@ -31,6 +31,7 @@ struct Plan {
     std::optional<Identity> identity;
     const Invocation* invocation = nullptr;
     int input = -1, output = -1, errors = -1, failure = -1;
+    std::array<int, 2> lifeline{-1, -1};
     pid_t parent = 0;
 };
 
@@ -92,13 +93,24 @@ void take_users_log(const Plan& plan) {
     if (::dup2(log, 1) < 0 || ::dup2(log, 2) < 0) give_up(plan, Stage::setup, errno);
 }
 
+// PR_SET_PDEATHSIG reaches only the program itself. What it has started would go on, and keep a replication slot or
+// write into the next clone. When one end of a pipe is closed, the kernel signals the owner of the other end; either
+// may be first when pgcm dies. The signal has the privileges of this call, so it comes before the change of user.
+void tie_group_to_lifeline(const Plan& plan) {
+    for (const int end : plan.lifeline)
+        if (::fcntl(end, F_SETOWN, -::getpid()) == 0 && ::fcntl(end, F_SETSIG, SIGKILL) == 0)
+            ::fcntl(end, F_SETFL, O_ASYNC);
+}
+
 // Runs in the child. Only async-signal-safe calls, up to the function.
 [[noreturn]] void become(const Plan& plan) {
     const bool detached = plan.invocation->detached_children;
-    if (detached)
+    if (detached) {
         ::setsid();
-    else
+    } else {
         ::setpgid(0, 0);
+        tie_group_to_lifeline(plan);
+    }
     reset_signals();
     connect_streams(plan);
     forbid_inheritance();
@@ -252,6 +264,13 @@ Result<Spawned> spawn(const Invocation& invocation) {
         output = std::move(*first);
         errors = std::move(*second);
     }
+    std::pair<Descriptor, Descriptor> lifeline;
+    if (!invocation.detached_children) {
+        auto made = make_pipe();
+        if (!made) return fail(made.error());
+        lifeline = std::move(*made);
+    }
+    plan->lifeline = {lifeline.first.get(), lifeline.second.get()};
     plan->input = input->get();
     plan->output = output.second.get();
     plan->errors = errors.second.get();
@@ -268,7 +287,12 @@ Result<Spawned> spawn(const Invocation& invocation) {
     if (pid < 0) return fail(fmt::format("cannot start {}: {}", invocation.argv.front(), std::strerror(error)));
     // Done on both sides, so that the group exists for whoever looks first.
     if (!invocation.detached_children) ::setpgid(pid, pid);
-    return Spawned{pid, open_pidfd(pid), std::move(output.first), std::move(errors.first), std::move(failure->first)};
+    return Spawned{.pid = pid,
+                   .process = open_pidfd(pid),
+                   .output = std::move(output.first),
+                   .errors = std::move(errors.first),
+                   .failure = std::move(failure->first),
+                   .lifeline = std::move(lifeline)};
 }
 
 std::optional<Error> exec_error(const Spawned& child, const Invocation& invocation) {

@@ -28,6 +28,9 @@ struct Spawned {
     Descriptor output;   // read end, non-blocking; none with log_file
     Descriptor errors;
     Descriptor failure;  // tells why it could not become the program; see exec_error()
+    // Both ends of a pipe. When they are closed, also by the death of pgcm, the kernel kills the child's process group.
+    // None with detached_children.
+    std::pair<Descriptor, Descriptor> lifeline;
 };
 
 // Error: the system's, for what fails before the fork.

@@ -340,30 +340,50 @@ TEST_F(ProcessTest, ALoopThatEndsTakesItsChildrenAlong) {
     EXPECT_FALSE(alive(pid));
 }
 
-TEST_F(ProcessTest, DiesWithItsParent) {
-    // A grandchild's parent is this shell's child: killed hard, it must not leave its own child behind.
-    auto invocation = shell_of("echo started; sleep 1000");
-    int inner = 0;
-    int ends_of[2];
-    ASSERT_EQ(::pipe(ends_of), 0);
+// Runs the program from a new process, which it kills once the program has printed a pid. Returns that pid.
+int pid_printed_before_parent_was_killed(Invocation invocation) {
+    std::array<int, 2> channel{};
+    EXPECT_EQ(::pipe(channel.data()), 0);
     const int parent = ::fork();
     if (parent == 0) {
-        test::Loop other;
-        auto told = shell_of("echo $$; exec sleep 1000");
-        told.on_line = [&](std::string_view line) {
+        invocation.on_line = [&](std::string_view line) {
             const int pid = std::stoi(std::string{line});
-            [[maybe_unused]] const auto wrote = ::write(ends_of[1], &pid, sizeof pid);
+            [[maybe_unused]] const auto wrote = ::write(channel[1], &pid, sizeof pid);
         };
-        other.wait(run(told));
+        test::Loop{}.wait(run(invocation));
         ::_exit(0);
     }
-    ASSERT_EQ(::read(ends_of[0], &inner, sizeof inner), static_cast<ssize_t>(sizeof inner));
-    ::close(ends_of[0]);
-    ::close(ends_of[1]);
-    EXPECT_TRUE(alive(inner));
+
+    int printed = 0;
+    ::close(channel[1]);
+    EXPECT_EQ(::read(channel[0], &printed, sizeof printed), static_cast<ssize_t>(sizeof printed));
+    ::close(channel[0]);
+    EXPECT_TRUE(alive(printed));
     ::kill(parent, SIGKILL);
     ::waitpid(parent, nullptr, 0);
-    EXPECT_TRUE(ends(inner));
+    return printed;
+}
+
+TEST_F(ProcessTest, DiesWithItsParent) {
+    EXPECT_TRUE(ends(pid_printed_before_parent_was_killed(shell_of("echo $$; exec sleep 1000"))));
+}
+
+TEST_F(ProcessTest, ItsChildrenDieWithItsParent) {
+    for (const auto* user : {"", ::geteuid() == 0 ? "nobody" : ""}) {
+        auto invocation = shell_of("trap '' TERM HUP IO; sleep 30 & echo $!; wait");
+        invocation.run_as = user;
+        EXPECT_TRUE(ends(pid_printed_before_parent_was_killed(invocation))) << user;
+    }
+}
+
+TEST_F(ProcessTest, DetachedOnesSurviveTheirParent) {
+    auto invocation = shell_of("echo $$; exec sleep 30");
+    invocation.detached_children = true;
+    const int pid = pid_printed_before_parent_was_killed(invocation);
+    ASSERT_GT(pid, 0);
+    std::this_thread::sleep_for(100ms);  // for a signal to take effect
+    EXPECT_TRUE(alive(pid));
+    ::kill(pid, SIGKILL);
 }
 
 TEST_F(ProcessTest, RunsAsAnotherUser) {
