@@ -175,9 +175,10 @@ class Admin(Scenario):
         self.other.sql("SELECT pg_wal_replay_pause()")
         self.pgcm("settings", "work_mem=16MB", f"archive_cleanup_command={text}")
         self.other.sql("SELECT pg_wal_replay_resume()")
-        for bad in ("session_preload_libraries=missing", "temp_buffers=many"):
+        for bad, says in (("session_preload_libraries=missing", "all changes were rolled back"),
+                          ("temp_buffers=many", 'invalid value for parameter "temp_buffers".*nothing was changed')):
             output = self.pgcm("settings", "work_mem=9MB", "archive_cleanup_command=", bad, code=1)
-            self.assertIn("all changes were rolled back", output.err)
+            self.assertRegex(output.err, says)
         self.assert_everywhere("work_mem", "16MB")
         self.assert_everywhere("archive_cleanup_command", text)
 
