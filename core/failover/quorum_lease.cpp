@@ -372,6 +372,9 @@ void QuorumLease::answered_by_proxy(std::size_t voter, const VoterQuestion& ask,
     answer.promised = ask.term;
     answer.favoured = true;
     answered(voter, ask, answer, asked, now);
+
+    // The server may be back already, with a lock of ours that still shows "does not count yet".
+    lock.told.reset();
 }
 
 void QuorumLease::broken(std::size_t voter, std::string trouble, BootTime now) {

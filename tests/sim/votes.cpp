@@ -5,6 +5,14 @@
 #include "observe.hpp"
 
 namespace pgcm::sim {
+namespace {
+
+// Its lock was renewed as a vote; a vote of an earlier session may be valid too while the new lock ripens.
+bool counts_with_its_lock(const OwnVote& vote, milliseconds ttl) {
+    return vote.counts_from && vote.valid_until > *vote.counts_from + ttl;
+}
+
+}  // namespace
 
 void Agent::ask_voter(const failover::VoterRequest& request) {
     const auto v = static_cast<std::size_t>(voters_[request.voter]);
@@ -13,11 +21,19 @@ void Agent::ask_voter(const failover::VoterRequest& request) {
     if (request.ask.kind == failover::QuestionKind::close) return close_session(v, session);
     const auto sent = now();
     const auto reply = std::make_shared<Reply>();
+    const Question question{session, node_, request.ask, world_.schedule.now()};
+    const bool counts = counts_with_its_lock(lease()->seen(sent).votes.at(request.voter), world_.setting.ttl_of(node_));
     call(
         static_cast<int>(v),
-        [this, reply, question = Question{session, node_, request.ask, world_.schedule.now()}](Server& server) {
+        [this, reply, question, counts](Server& server) {
             if (question.session == 0 && !world_.admits(server.number, node_)) return Came::rejected;
-            return at_voter(world_, server, question, *reply) ? Came::answer : Came::refused;
+            if (!at_voter(world_, server, question, *reply)) return Came::refused;
+
+            // Commands wait for the vote, and the guarantee counts it, by what the voter shows.
+            const bool is_plain_renewal = reply->answer.held && question.ask.term != 0 && !question.ask.tell;
+            if (counts && is_plain_renewal && server.session(reply->session)->ripens)
+                world_.violated("a voter shows that its vote does not count yet, though it does");
+            return Came::answer;
         },
         [this, request, v, session, sent, reply](Came came) {
             failover::VoterReplied replied{request, std::nullopt, "no answer", sent};

@@ -19,4 +19,16 @@ TEST_F(AProxyVote, EndsTheLockDelayOfTheLockThatItReplaces) {
     EXPECT_EQ(vote(b).counts_from, now);
 }
 
+// The server is back and has given its lock, but the last probe still shows it down.
+TEST_F(AProxyVote, DoesNotTellTheServerThatItsLockCounts) {
+    take_free_locks();
+    ASSERT_FALSE(voters[b].told.counts);
+    for (int answers = 0; answers < 2; ++answers) {
+        now = rules.due(b).value();
+        rules.answered_by_proxy(b, send(b), now, now);
+    }
+    next_question(b);
+    EXPECT_TRUE(voters[b].told.counts);
+}
+
 }  // namespace pgcm::failover::proxy_ripening_test
