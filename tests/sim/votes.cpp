@@ -27,10 +27,14 @@ void Agent::ask_voter(const failover::VoterRequest& request) {
         static_cast<int>(v),
         [this, reply, question, counts](Server& server) {
             if (question.session == 0 && !world_.admits(server.number, node_)) return Came::rejected;
+            const auto* before = server.session(question.session);
+            const bool repeats_term = before != nullptr && before->promised == question.ask.term;
             if (!at_voter(world_, server, question, *reply)) return Came::refused;
 
-            // Commands wait for the vote, and the guarantee counts it, by what the voter shows.
-            const bool is_plain_renewal = reply->answer.held && question.ask.term != 0 && !question.ask.tell;
+            // Commands wait for the vote, and the guarantee counts it, by what the voter shows. In a new term the lock
+            // counts only from this answer on, so only the next question can say so.
+            const bool is_plain_renewal =
+                reply->answer.held && question.ask.term != 0 && repeats_term && !question.ask.tell;
             if (counts && is_plain_renewal && server.session(reply->session)->ripens)
                 world_.violated("a voter shows that its vote does not count yet, though it does");
             return Came::answer;
