@@ -53,7 +53,10 @@ const char* Failover::lease_news(BootTime now, Output& out) {
 // When the request was made that the agent of this voter has answered in place of its server; empty: it has not.
 std::optional<BootTime> Failover::proxy_answer(std::size_t voter, const View& view) const {
     if (voter >= policy_.nodes.size() || !lease_->requested_term(view.at)) return std::nullopt;
-    return proxy_requests_.answered_by(policy_.nodes[voter].name, view, policy_);
+    const auto asked = proxy_requests_.answered_by(policy_.nodes[voter].name, view, policy_);
+
+    // The answer stays published, and would renew a vote that has ended while this host's clock stood.
+    return asked && lease_->was_suspended_since(*asked) ? std::nullopt : asked;
 }
 
 void Failover::count_proxy_votes(const View& view) {

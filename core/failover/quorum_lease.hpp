@@ -117,6 +117,8 @@ class QuorumLease {
     void heard_ttl(const NodeName& node, milliseconds ttl) { ttls_[node] = ttl; }
     // What the voters' clocks showed, also where no voter answers any more.
     void judge_suspension(BootTime now);
+    // As far as they have shown: more time may have passed since that moment than this host's clock says.
+    bool was_suspended_since(BootTime moment) const;
     // No process of the local server was left at that moment: its vote goes on counting, for it gives its lock to
     // nobody.
     void own_server_stopped(BootTime seen);
@@ -225,6 +227,7 @@ class QuorumLease {
     std::optional<BootTime> locked_since_;
     HandOver hand_over_ = HandOver::none;
     bool slept_ = false;
+    std::optional<BootTime> woke_by_;  // the latest possible end of the last suspension
     std::optional<BootTime> unleased_since_;
     int postmaster_pid_ = 0;
 };

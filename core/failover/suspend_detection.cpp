@@ -50,11 +50,16 @@ void QuorumLease::judge_suspension(BootTime now) {
         if (contradicted && agree == 0) {
             jumped.watch.jumped.reset();
         } else if (agree > 0 || others == 0 || waited) {
+            woke_by_ = sleep.to;
             age_votes(sleep);
             if (!goes_on(now)) void_votes();
             return;
         }
     }
+}
+
+bool QuorumLease::was_suspended_since(BootTime moment) const {
+    return woke_by_ >= moment;
 }
 
 // What was renewed before the sleep is older than it seemed, and what counted early may have done so by a clock that

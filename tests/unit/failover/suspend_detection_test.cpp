@@ -85,6 +85,18 @@ TEST(Sleep, makes_a_vote_older_that_was_renewed_before_the_second_voter_saw_it) 
     EXPECT_EQ(woken.round.seen().withheld_until, woken.own_vote());
 }
 
+TEST(Sleep, may_have_lasted_until_the_second_voter_saw_it) {
+    Woken woken(3s, 3s);
+    woken.round.ask(1);
+    EXPECT_FALSE(woken.round.rules.was_suspended_since(BootTime{})) << "the other one may tell yet";
+
+    woken.pass(100ms);
+    woken.round.ask(2);
+    EXPECT_TRUE(woken.round.rules.was_suspended_since(woken.round.now - 1s));
+    EXPECT_TRUE(woken.round.rules.was_suspended_since(woken.round.now));
+    EXPECT_FALSE(woken.round.rules.was_suspended_since(woken.round.now + 1ns));
+}
+
 TEST(Sleep, leaves_nothing_of_a_lock_that_was_taken_since) {
     Woken woken(3s, 3s);
     woken.round.rules.broken(0, "restarted", woken.round.now);
