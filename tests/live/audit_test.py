@@ -24,7 +24,8 @@ class Audit(DefaultCluster):
         told = self.change("settings", "--yes", "max_files_per_process=900", "archive_command=upload -k hunter2 %p")
         refused = self.change("hba", "remove", "host all all all ldap ldapurl=ldap://a:hunter2@b/c", "--yes", code=2)
         self.assertNotIn("hunter2", told.out + told.err + refused.out + refused.err)
-        self.change("settings", "--yes", "work_mem=it's much", code=1)
+        self.change("settings", "--yes", "work_mem=it's much", code=1)  # refused before its first step: no record
+        self.change("settings", "--yes", "work_mem=9MB", "session_preload_libraries=it's missing", code=1)
         self.change("hba", "add", ENTRY, "--yes")
         self.change("config", "set", "timing.sick_after=50s")
         self.change("hba", "remove", "1", "--dry-run")
@@ -43,7 +44,7 @@ class Audit(DefaultCluster):
             ("alter", "done", [(f"node.{other.name}.nofailover", "false", "true")]),
             ("settings", "done", [("max_files_per_process", "1000", "900"),
                                   ("archive_command", "********", "********")]),
-            ("settings", "failed", [("work_mem", "4MB", "it's much")]),
+            ("settings", "failed", [("work_mem", "4MB", "9MB"), ("session_preload_libraries", "", "it's missing")]),
             ("hba", "done", [("pg_hba", None, ENTRY)]),
             ("config", "done", [("timing.sick_after", "30s", "50s")]),
             ("switchover", "done", [])])
