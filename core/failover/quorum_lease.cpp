@@ -272,7 +272,7 @@ std::optional<BootTime> QuorumLease::due(std::size_t voter) const {
 // A term is written only with a majority in hand: a primary that sees a higher one steps down.
 std::optional<Term> QuorumLease::requested_term(BootTime now) const {
     if (gives_up()) return std::nullopt;
-    return has_majority(now) || (held() >= needed() && !wish_.quietly) || wish_.promised != 0 ? term_ : 0;
+    return has_majority(now) || (holds_majority(now) && !wish_.quietly) || wish_.promised != 0 ? term_ : 0;
 }
 
 std::optional<VoterQuestion> QuorumLease::ask(std::size_t voter, BootTime now) {
@@ -402,9 +402,15 @@ void QuorumLease::lose(Lock& lock) {
 
 // All at once, rather than at their pace.
 void QuorumLease::promise_majority(BootTime now) {
-    if (held() < needed() || (wish_.quietly && !has_majority(now))) return;
+    if (!holds_majority(now) || (wish_.quietly && !has_majority(now))) return;
     for (auto& lock : locks_)
         if (lock.held && lock.promised != term_ && !lock.asking) lock.due = now;
+}
+
+// A lock stays held until a question fails. After a ttl without confirmation it may be another agent's vote.
+bool QuorumLease::holds_majority(BootTime now) const {
+    const auto is_confirmed = [&](const Lock& lock) { return lock.held && now < lock.renewed + policy_.lease_ttl; };
+    return std::ranges::count_if(locks_, is_confirmed) >= needed();
 }
 
 void QuorumLease::note_lock(BootTime now) {

@@ -188,6 +188,7 @@ class QuorumLease {
 
     int needed() const;
     int held() const;
+    bool holds_majority(BootTime now) const;  // of the locks, whether they count or not
     bool gives_up() const { return wish_.kind == LeaseWishKind::none || wish_.kind == LeaseWishKind::hand_over; }
     bool has_majority(BootTime now) const;
     bool counts(const Lock& lock) const;

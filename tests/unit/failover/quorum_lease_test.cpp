@@ -51,6 +51,28 @@ TEST(QuorumLease, a_vote_is_worth_a_ttl_from_the_sending_of_its_question) {
     EXPECT_EQ(round.rules.seen(sent + 900ms).valid_until, sent + ttl);
 }
 
+TEST(QuorumLease, writes_no_term_by_a_lock_that_was_last_confirmed_a_ttl_ago) {
+    Round round(three());
+    round.voters[2].reachable = false;
+    LeaseWish wish;
+    wish.kind = LeaseWishKind::seek;
+    wish.quietly = true;
+    round.rules.wish(wish, round.now, 0.5);
+    round.settle();
+    round.wish(LeaseWishKind::seek);
+    EXPECT_EQ(round.rules.requested_term(round.now + ttl - 1ns), Term{1});
+
+    round.now += ttl;
+    ASSERT_TRUE(round.ask(0));
+    EXPECT_EQ(round.voters[0].promised, Term{0});
+    EXPECT_FALSE(round.ask(0)) << "there is nothing to write yet";
+
+    round.ask(1);
+    round.settle();
+    EXPECT_EQ(round.voters[0].promised, Term{1});
+    EXPECT_EQ(round.voters[1].promised, Term{1});
+}
+
 TEST(QuorumLease, is_renewed_at_once_where_that_is_wished) {
     Round round(three());
     round.win();
