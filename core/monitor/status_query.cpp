@@ -95,6 +95,7 @@ constexpr std::string_view walsenders = R"((SELECT array_agg(pid) AS pids,
 constexpr std::string_view status_columns = R"(
   a.*, w.replicas,
   (SELECT row_to_json(r) FROM (SELECT status, sender_host, sender_port, slot_name, received_tli,
+    last_msg_send_time <> last_msg_receipt_time AS has_message,
     CASE WHEN last_msg_send_time <> last_msg_receipt_time OR last_msg_receipt_time < clock_timestamp() - interval '1s'
     THEN (extract(epoch FROM clock_timestamp() - last_msg_receipt_time) * 1000)::int8 END AS message_age_ms
     FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL) r) AS wal_receiver,
@@ -132,6 +133,16 @@ WalReceiver to_wal_receiver(const json& row) {
     if (const auto timeline = get<std::uint32_t>(row, "received_tli")) receiver.timeline = Timeline{*timeline};
     receiver.message_age = get_ms(row, "message_age_ms");
     return receiver;
+}
+
+// Until the first message, the received timeline and position are those of the request (FACTS.md 2). After a partial
+// record that is a segment beyond the fork. Taken for WAL of the new timeline, it would hide that the standby has
+// diverged, and rank it above standbys that have commits of that timeline.
+bool shows_only_request(const json& row, const json& receiver) {
+    constexpr std::uint64_t smallest_segment_bytes = 1ULL << 20U;
+    const auto received = get_lsn(row, "received");
+    return get<bool>(receiver, "has_message") == false && received && received > get_lsn(row, "replayed") &&
+           received->value % smallest_segment_bytes == 0;
 }
 
 Replica to_replica(const json& sender, const json& session) {
@@ -182,6 +193,7 @@ void read_replication(const json& row, const ServerSettings& settings, Observati
     const auto receiver = row.find("wal_receiver");
     if (receiver != row.end() && receiver->is_object()) {
         node.wal_receiver = to_wal_receiver(*receiver);
+        if (shows_only_request(row, *receiver)) node.wal_receiver->timeline.reset();
         if (!settings.reads_stats) node.missing.push_back({"wal_receiver", "pg_monitor"});
     }
     node.replicas.emplace();

@@ -1,7 +1,11 @@
 #!/usr/bin/python3
 """WAL that ends where it should not."""
+import contextlib
+import select
 import shutil
 import signal
+import socket
+import threading
 
 from default_cluster import DefaultCluster
 from processes import run, signal_all
@@ -96,9 +100,41 @@ class SetBackByHand(DefaultCluster):
         until("both are cloned", lambda: all(map(is_replaced, self.standbys)), 120)
 
 
+@contextlib.contextmanager
+def withholding_proxy(node, text):
+    """Yields a port that leads to the node's server. A message to the server that contains the text is dropped."""
+    def serve():
+        peers = {}
+        while not stop.is_set():
+            for source in select.select([listener, *peers], [], [], 0.05)[0]:
+                if source is listener:
+                    client, server = listener.accept()[0], socket.create_connection(("127.0.0.1", node.port))
+                    peers |= {client: server, server: client}
+                elif source in peers and (data := source.recv(65536)):
+                    peers[source].sendall(b"" if text in data else data)
+                elif source in peers:
+                    for end in (source, peers[source]):
+                        peers.pop(end).close()
+        for end in peers:
+            end.close()
+
+    stop, thread = threading.Event(), threading.Thread(target=serve)
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        thread.start()
+        try:
+            yield listener.getsockname()[1]
+        finally:
+            stop.set()
+            thread.join()
+
+
 class PartialRecord(DefaultCluster):
-    def test_the_other_standby_has_segments_of_it(self):
-        """All hosts lose power within a huge record, and only the standbys return. Neither can replay it."""
+    def setUp(self):
+        self._drop(show=False)  # each test has its own cluster
+        super().setUp()
+
+    def lose_power_within_a_record(self):
+        """Neither standby can replay the huge record. The second has more segments of it."""
         first, second = self.standbys
         self.cluster.pgcm(self.primary, "alter", second.name, "nofailover=true").expect(0)  # either may win a tie
         self.cluster.healthy()
@@ -116,12 +152,35 @@ class PartialRecord(DefaultCluster):
         for segment in (first.data / "pg_wal").glob("0" * 7 + "?" * 17):
             if segment.name > begins_in:
                 segment.unlink()
+        return first, second
 
+    def test_the_other_standby_has_segments_of_it(self):
+        first, second = self.lose_power_within_a_record()
         self.cluster.start_agents(first, second)
         self.assertIs(self.cluster.wait_primary(self.primary), first)
         until("a standby streams", lambda: self.cluster.streaming(first))
         first.sql("INSERT INTO kept VALUES (2)", 30)
         self.assertNotIn("standby_fails", second.log(), "commits waited for remedies that cannot help")
+
+    def test_a_request_for_the_new_timeline_is_not_its_wal(self):
+        """The primary refuses that request within a millisecond, so the proxy keeps it unanswered."""
+        programs = self.primary.value("SELECT setting FROM pg_config WHERE name = 'BINDIR'")
+        first, second = self.lose_power_within_a_record()
+        rules = first.data / "pg_hba.conf"
+        rules.write_text("host replication all 127.0.0.1/32 trust\n" + rules.read_text())
+        for node in (first, second):
+            run(*node.in_network(f"{programs}/pg_ctl", "start", "-D", node.data, "-l", node.server_log)).expect(0)
+        self.assertTrue(first.value("SELECT pg_promote()", 60))
+
+        with withholding_proxy(first, b"TIMELINE 2") as port:
+            second.sql("ALTER SYSTEM SET primary_slot_name = ''")
+            second.sql(f"ALTER SYSTEM SET primary_conninfo = 'host=127.0.0.1 port={port} sslmode=disable'")
+            self.cluster.read_upstream_again(second)
+            until("it has asked for timeline 2 a while ago", lambda: second.sql(
+                "SELECT 1 FROM pg_stat_wal_receiver"
+                " WHERE received_tli = 2 AND last_msg_receipt_time < now() - interval '1s'"))
+            timelines = {node["node"]: node["timeline"] for node in self.cluster.status(first)["nodes"]}
+        self.assertEqual((timelines[first.name], timelines[second.name]), (2, 1))
 
 
 if __name__ == "__main__":

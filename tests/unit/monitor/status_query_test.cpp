@@ -53,6 +53,21 @@ TEST(Vitals, AStandbysAnswer) {
     EXPECT_EQ(node.sqlstate, "");
 }
 
+// A standby with a partial record asks the next timeline for the segment in which that record breaks off.
+TEST(Vitals, WalThatWasOnlyRequestedIsOfNoNewTimeline) {
+    const auto timeline = [](const std::string& received, const std::string& has_message) {
+        const auto node = read(R"({"in_recovery": true, "replayed": "0/501DBD0", "received": ")" + received +
+                               R"(", "wal_receiver": {"status": "streaming", "received_tli": 2, "has_message": )" +
+                               has_message + "}}");
+        return node.wal_receiver.value_or(WalReceiver{}).timeline;
+    };
+    EXPECT_EQ(timeline("0/8000000", "false"), std::nullopt);
+    EXPECT_EQ(timeline("0/5100000", "false"), std::nullopt) << "with segments of 1 MB";
+    EXPECT_EQ(timeline("0/8000000", "true"), Timeline{2});
+    EXPECT_EQ(timeline("0/5000000", "false"), Timeline{2}) << "an ordinary request claims no more than is replayed";
+    EXPECT_EQ(timeline("0/5020850", "false"), Timeline{2}) << "the first message came during the query";
+}
+
 // What the startup process waits for, by version (xlogrecovery.c; before 13 the same waits have other names).
 TEST(Vitals, AStandbyThatWasStartedShowsLessThanItHas) {
     struct Case {
