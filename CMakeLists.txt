@@ -1,9 +1,11 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(pgcm VERSION 0.3.0 LANGUAGES CXX DESCRIPTION "Automatic failover for PostgreSQL streaming replication")
 
-set(CMAKE_CXX_STANDARD 20)
+include(cmake/compiler.cmake)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # there are none, and the scan would preprocess each file once more
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 option(PGCM_TESTS "build the tests" ON)
 option(PGCM_WERROR "treat warnings as errors" ON)
@@ -47,8 +49,7 @@ target_link_libraries(pgcm PRIVATE pgcm_agent pgcm_backup pgcm_bootstrap pgcm_co
     pgcm_commit CLI11::CLI11)
 target_compile_definitions(pgcm PRIVATE PGCM_VERSION="${PROJECT_VERSION}")
 set_target_properties(pgcm PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
-# Starting is most of what a short command costs: libstdc++ as a shared library has 4,000 symbols to be looked up then.
-target_link_options(pgcm PRIVATE $<$<CONFIG:Release>:-static-libstdc++ -Wl,-O1 -Wl,--gc-sections>)
+target_link_options(pgcm PRIVATE $<$<CONFIG:Release>:-Wl,-O1 -Wl,--gc-sections>)
 
 pgcm_share_headers(pgcm_agent_headers "" pgcm_agent pgcm_http pgcm_monitor pgcm_node pgcm_os pgcm_output pgcm_postgres)
 # These run once per command or spend their time waiting for servers; -O2 would only lengthen the build.

@@ -1,4 +1,4 @@
-// The standard library of GCC 12 asks glibc 2.36 for it. RHEL 9 has 2.34, and this program runs there, too.
+// A libstdc++ that was built on Debian 12 asks glibc 2.36 for it. RHEL 9 has 2.34, and this program runs there, too.
 #include <unistd.h>
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 # Writes the commit of the checkout SOURCE into the C++ file OUT, unless that has it already.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 set(commit "$Format:%H$")  # git archive replaces this
 if(EXISTS ${SOURCE}/.git)

@@ -16,7 +16,7 @@ set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 if(CMAKE_CROSSCOMPILING) # dpkg knows the libraries of this host only
     set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS OFF)
-    set(libraries "libc6 (>= 2.34), libgcc-s1, libpq5, libssl3, ")
+    set(libraries "libc6 (>= 2.34), libpq5, libssl3, ")
 endif()
 set(CPACK_DEBIAN_PACKAGE_DEPENDS
     "${libraries}init-system-helpers (>= 1.54), systemd | systemd-standalone-sysusers, systemd | systemd-standalone-tmpfiles")

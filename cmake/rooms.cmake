@@ -2,14 +2,10 @@
 add_library(pgcm_options INTERFACE)
 target_compile_options(pgcm_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
     $<$<BOOL:${PGCM_WERROR}>:-Werror>)
-# GCC 12 sees overlapping copies in std::string + std::string where there are none (its bug 105651), and takes the
-# allocation of Asio's coroutine frames for a plain operator new.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-    target_compile_options(pgcm_options INTERFACE -Wno-restrict -Wno-mismatched-new-delete)
-elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # GCC 14 still misreads Asio's allocation, and takes the move of a std::variant to read all its alternatives.
-    target_compile_options(pgcm_options INTERFACE -Wno-mismatched-new-delete -Wno-maybe-uninitialized)
-endif()
+# GCC takes the allocation of Asio's coroutine frames for a plain operator new, the move of a std::variant to read all its
+# alternatives, and a braced list in one branch of ?: to be destroyed after its end.
+target_compile_options(pgcm_options INTERFACE
+    "$<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete;-Wno-maybe-uninitialized;-Wdangling-pointer=1>")
 # Of several files in one it takes what is in their unnamed namespaces for something that others could see.
 if(CMAKE_UNITY_BUILD)
     target_compile_options(pgcm_options INTERFACE -Wno-subobject-linkage)

@@ -46,8 +46,6 @@ file(GLOB rule_tests CONFIGURE_DEPENDS ${tests}/unit/model/*.cpp ${tests}/storie
 add_executable(mutants EXCLUDE_FROM_ALL mutants_test.cpp ${rule_tests} ${http_tests} worlds_test.cpp
     ${copies} ${unchanged} ${page_files} $<TARGET_OBJECTS:unit_failover>) # these are short, and slow to compile
 target_compile_options(mutants PRIVATE -O1)
-# A false alarm of GCC 12 in std::string, at -O1 only.
-set_source_files_properties(${tests}/unit/model/node_name_test.cpp PROPERTIES COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)
 target_precompile_headers(mutants PRIVATE <gtest/gtest.h> <fmt/format.h> <nlohmann/json.hpp> <tl/expected.hpp> <chrono>)
 add_dependencies(tests_mutants mutants)
 target_include_directories(mutants PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tests/sim)

@@ -1,0 +1,13 @@
+# The oldest GCC that builds pgcm. The cross compilers for ARM and Windows are one release behind.
+set(oldest_gcc 16)
+if(CMAKE_CROSSCOMPILING)
+    set(oldest_gcc 15)
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS oldest_gcc)
+    message(FATAL_ERROR "pgcm needs GCC ${oldest_gcc} or later, and ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
+        "Remove ${CMAKE_BINARY_DIR}, which remembers the compiler, and see docs/install.md.")
+endif()
+
+# The hosts that run pgcm have the runtime libraries of an older GCC. Loading libstdc++, with its thousands of symbols,
+# would also be most of what a short command costs.
+add_link_options(-static-libstdc++ -static-libgcc)
