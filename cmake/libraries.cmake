@@ -8,7 +8,6 @@ else()
     find_package(fmt REQUIRED)
     find_package(spdlog REQUIRED)
     find_package(nlohmann_json REQUIRED)
-    find_package(tl-expected REQUIRED)
     find_package(CLI11 REQUIRED)
     pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
     # Only `config import` uses yaml-cpp, and a shared library would be loaded at every start.
@@ -20,7 +19,7 @@ endif()
 # Boost.Asio and Boost.Beast are headers only.
 add_library(pgcm_libraries INTERFACE)
 target_include_directories(pgcm_libraries SYSTEM INTERFACE ${BOOST_INCLUDE})
-target_link_libraries(pgcm_libraries INTERFACE nlohmann_json::nlohmann_json tl::expected Threads::Threads)
+target_link_libraries(pgcm_libraries INTERFACE nlohmann_json::nlohmann_json Threads::Threads)
 
 # The headers of fmt and spdlog as their packages have them, the bodies compiled here: as shared C++ libraries the two
 # cost every start of the program more than all that is used of them.

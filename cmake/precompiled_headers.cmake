@@ -1,6 +1,6 @@
 # Parsing the headers of libraries would take five seconds for each module.
 set(library_headers <algorithm> <charconv> <chrono> <filesystem> <fstream> <set> <sstream> <thread> <utility>
-    <fmt/format.h> <fmt/ranges.h> <nlohmann/json.hpp> <tl/expected.hpp>
+    <fmt/format.h> <fmt/ranges.h> <nlohmann/json.hpp> <expected>
     <boost/algorithm/string/predicate.hpp> <boost/algorithm/string/replace.hpp> <boost/algorithm/string/trim.hpp>
     <boost/asio/co_spawn.hpp> <boost/asio/experimental/awaitable_operators.hpp> <boost/asio/generic/stream_protocol.hpp>
     <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp> <boost/asio/use_awaitable.hpp>)

@@ -2,7 +2,7 @@
 # names are the same, too: the program finds the DLLs of PostgreSQL's own installation.
 set(headers ${CMAKE_BINARY_DIR}/include)
 file(MAKE_DIRECTORY ${headers}/openssl)
-foreach(name boost fmt spdlog nlohmann tl toml++ CLI libpq-fe.h postgres_ext.h)
+foreach(name boost fmt spdlog nlohmann toml++ CLI libpq-fe.h postgres_ext.h)
     find_file(found_${name} ${name} PATHS /usr/include /usr/include/postgresql REQUIRED NO_DEFAULT_PATH
         NO_CMAKE_FIND_ROOT_PATH)
     file(CREATE_LINK ${found_${name}} ${headers}/${name} SYMBOLIC)
@@ -32,7 +32,7 @@ pgcm_dll(PkgConfig::PQ libpq.so libpq.dll)
 pgcm_dll(OpenSSL::SSL libssl.so libssl-3-x64.dll)
 pgcm_dll(OpenSSL::Crypto libcrypto.so libcrypto-3-x64.dll)
 
-foreach(library fmt::fmt spdlog::spdlog nlohmann_json::nlohmann_json tl::expected CLI11::CLI11)
+foreach(library fmt::fmt spdlog::spdlog nlohmann_json::nlohmann_json CLI11::CLI11)
     add_library(${library} INTERFACE IMPORTED GLOBAL)
     target_include_directories(${library} SYSTEM INTERFACE ${headers})
 endforeach()

@@ -89,7 +89,7 @@ Result<backup::RepositoryRequest> RepositoryFlags::request(const std::string& cl
             return fail(ErrorCode::usage, variable + " is set, but the servers do not get this environment",
                         "give the cipher and its passphrase with --options");
     }
-    return backup::completed(std::move(settings)).map([&](const backup::Settings& complete) {
+    return backup::completed(std::move(settings)).transform([&](const backup::Settings& complete) {
         return backup::RepositoryRequest{complete, site->notes, takes_over};
     });
 }

@@ -39,7 +39,7 @@ Result<OperationReport> admit_monitor(const config::Config& config, const Monito
     if (!key) return fail(key.error());
     auto report = commands::change_hba(config, request);
     if (!report) return report;
-    return write_file(commands::host_key_path(arguments.file), commands::host_key_text(*key)).map([&] {
+    return write_file(commands::host_key_path(arguments.file), commands::host_key_text(*key)).transform([&] {
         return *report;
     });
 }

@@ -18,7 +18,9 @@ int exit_of_cluster(output::ClusterState state) {
 
 Result<std::optional<milliseconds>> given_timeout(const Options& options) {
     if (!options.timeout) return std::nullopt;
-    return duration_of("--timeout", *options.timeout).map([](milliseconds timeout) { return std::optional{timeout}; });
+    return duration_of("--timeout", *options.timeout).transform([](milliseconds timeout) {
+        return std::optional{timeout};
+    });
 }
 
 // Null: this host has no node.

@@ -18,8 +18,8 @@ constexpr std::size_t max_line_megabytes = 16;
 constexpr std::size_t max_streamed_megabytes = 128;
 constexpr std::size_t max_lines = 250'000;
 
-tl::unexpected<Error> unreadable(const std::string& path, std::string_view cause,
-                                 std::string hint = "specify the correct file, or - for standard input") {
+std::unexpected<Error> unreadable(const std::string& path, std::string_view cause,
+                                  std::string hint = "specify the correct file, or - for standard input") {
     return fail(ErrorCode::usage, fmt::format("could not read {}: {}", input_name(path), cause), std::move(hint));
 }
 

@@ -40,7 +40,7 @@ Result<int> recover(const ChangeOptions& flags, const Options& options) {
     const auto agree = [&](const std::string& plan) -> Result<void> {
         const bool prompts = !flags.dry_run && !flags.yes;
         if (prompts || !options.for_people()) return flags.confirm(options, plan);
-        return print(plan).map([](int) {});
+        return print(plan).transform([](int) {});
     };
     const auto done = commands::recover(*config, {flags.dry_run, progress(options), agree});
     if (!done) return fail(done.error());

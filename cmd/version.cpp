@@ -27,7 +27,6 @@ std::vector<std::string> library_versions() {
     all.push_back(
         of("nlohmann-json", NLOHMANN_JSON_VERSION_MAJOR, NLOHMANN_JSON_VERSION_MINOR, NLOHMANN_JSON_VERSION_PATCH));
     all.push_back(of("spdlog", SPDLOG_VER_MAJOR, SPDLOG_VER_MINOR, SPDLOG_VER_PATCH));
-    all.push_back(of("tl-expected", TL_EXPECTED_VERSION_MAJOR, TL_EXPECTED_VERSION_MINOR, TL_EXPECTED_VERSION_PATCH));
     all.push_back(of("toml++", TOML_LIB_MAJOR, TOML_LIB_MINOR, TOML_LIB_PATCH));
     if (const auto yaml = config::patroni::yaml_library_version()) all.push_back("yaml-cpp " + *yaml);
     return all;

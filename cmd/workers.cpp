@@ -33,7 +33,7 @@ Result<config::Config> with_upgrade_noted(const config::Config& config) {
     const auto record = upgrade::load_record(config.state_dir).value_or(std::nullopt);
     if (!record) return config;
     return backup::link_upgraded_systems(config, {record->old_copy.paths.data_dir, record->new_copy.paths.data_dir})
-        .map([&] { return config; });
+        .transform([&] { return config; });
 }
 
 // Its check also covers the backups.
@@ -90,16 +90,16 @@ boost::asio::awaitable<bool> pause_anyway(node::PoolerPause& pause) {
 
 std::optional<Result<int>> run_worker(std::string_view command, const std::string& config_file) {
     const auto exit_code = []() -> int { return done; };
-    if (command == node::operation_worker_command) return commands::work_on_operation(config_file).map(exit_code);
+    if (command == node::operation_worker_command) return commands::work_on_operation(config_file).transform(exit_code);
     if (command == node::upgrade_worker_command)
-        return node_configuration(config_file).and_then(work_on_upgrade_or_restore).map(exit_code);
+        return node_configuration(config_file).and_then(work_on_upgrade_or_restore).transform(exit_code);
     if (command == node::backup_worker_command)
         return node_configuration(config_file)
             .and_then(with_upgrade_noted)
             .and_then(backup::work_on_backups)
-            .map(exit_code);
+            .transform(exit_code);
     if (command == node::privileges_command)
-        return node_configuration(config_file).and_then(update_local_privileges).map(exit_code);
+        return node_configuration(config_file).and_then(update_local_privileges).transform(exit_code);
     if (command == node::upgrade_order_command) return answer_upgrade_order(config_file);
     return std::nullopt;
 }

@@ -19,7 +19,7 @@ file(CONFIGURE OUTPUT test_headers.cpp CONTENT "")
 add_library(pgcm_test_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cpp)
 target_link_libraries(pgcm_test_headers PRIVATE pgcm_libraries pgcm_options GTest::gtest)
 target_compile_options(pgcm_test_headers PRIVATE -O0)
-target_precompile_headers(pgcm_test_headers PRIVATE <gtest/gtest.h> <fmt/format.h> <nlohmann/json.hpp> <tl/expected.hpp>
+target_precompile_headers(pgcm_test_headers PRIVATE <gtest/gtest.h> <fmt/format.h> <nlohmann/json.hpp> <expected>
     <chrono> <filesystem> <fstream> <thread>)
 if(NOT WIN32) # the macros of windows.h, which Asio includes, clash with names in the tests
     target_precompile_headers(pgcm_test_headers PRIVATE <boost/asio/co_spawn.hpp> <boost/asio/io_context.hpp>

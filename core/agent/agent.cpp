@@ -454,7 +454,7 @@ asio::awaitable<void> Agent::complete_timer_run() {
 
     const auto record = [path = config_.server.data_dir + "/" + std::string{timer_run_file},
                          status = status_message()] {
-        return write_unsynced(path, status).map([] { return std::string{}; });
+        return write_unsynced(path, status).transform([] { return std::string{}; });
     };
     const auto recorded = co_await node::call_in_child(config_.server.run_as, record);
     if (!recorded)

@@ -101,7 +101,7 @@ asio::awaitable<void> ArchiveTracker::archive_backlog(Observation primary, Lsn b
 
     const auto timeout = config_.command_timeout;
     const auto work = [place = node::server_files(config_), request, timeout] {
-        return server::archive_backlog(place, request, backlog_budget, timeout).map([](const auto& result) {
+        return server::archive_backlog(place, request, backlog_budget, timeout).transform([](const auto& result) {
             return nlohmann::json(result).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
         });
     };

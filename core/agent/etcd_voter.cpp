@@ -38,12 +38,12 @@ asio::awaitable<etcd::Answer<etcd::Snapshot>> EtcdVoter::carry_out(const failove
                                                                    BootTime deadline) {
     etcd::Answer<etcd::LeaseId> lease = lease_;
     if (write.takes) lease = co_await store_.grant_lease(terms_.idle, deadline);
-    if (!lease) co_return tl::unexpected(lease.error());
+    if (!lease) co_return std::unexpected(lease.error());
 
     etcd::Update update{.key = etcd::vote_key(voter_), .if_revision = write.if_revision, .lease = *lease};
     if (write.entry) update.value = etcd::entry_text(*write.entry);
     auto updated = co_await store_.update(std::move(update), deadline);
-    if (!updated) co_return tl::unexpected(updated.error());
+    if (!updated) co_return std::unexpected(updated.error());
 
     if (updated->succeeded) {
         vote_.written(write, updated->snapshot.vote(voter_));

@@ -64,7 +64,7 @@ Result<std::string> restore_block(const std::string& state_dir, const std::strin
     if (!written) return fail(written.error());
 
     server::reload_server(ServedDirectory{real_place(data_dir)});
-    return write_file(hba_restored_marker(state_dir), "").map([&] { return block.file; });
+    return write_file(hba_restored_marker(state_dir), "").transform([&] { return block.file; });
 }
 
 }  // namespace

@@ -39,7 +39,7 @@ Result<bool> rewrite_hba_file(const node::HbaBlock& block) {
     if (*text == **old_text) return exists(reload_marker_of(block));
 
     if (auto marked = write_unsynced(reload_marker_of(block), ""); !marked) return fail(marked.error());
-    return write_file(block.file, *text).map([] { return true; });
+    return write_file(block.file, *text).transform([] { return true; });
 }
 
 // May block on the name service.
@@ -237,7 +237,7 @@ asio::awaitable<bool> HbaUpdater::apply(node::HbaBlock block) {
     last_warning_.clear();
 
     const auto unmark = [marker = reload_marker_of(block)] {
-        return remove_file(marker).map([] { return std::string{}; });
+        return remove_file(marker).transform([] { return std::string{}; });
     };
     co_await in_child(unmark);
     co_return true;

@@ -95,7 +95,7 @@ class LibraryCheck {
         auto sql =
             fmt::format(fmt::runtime(collations_sql), default_collation_sql(own_.version(), oid), other_.connected());
         const auto tables = co_await session.query(std::move(sql), catalog_timeout);
-        if (!tables) co_return tl::unexpected(tables.error());
+        if (!tables) co_return std::unexpected(tables.error());
         for (const auto& row : tables->front().rows)
             findings_.insert(fmt::format("in {}, {}", name, row.at(0).value()));
         for (const auto& row : tables->back().rows) libraries_.insert(row.at(0).value());

@@ -25,7 +25,7 @@ Result<bool> demote_if_members_are_lost(const config::Config& config) {
     if (!host) return fail(host.error());
     if (host->process != Process::stopped || host->directory_role != DataDirectoryRole::primary) return false;
     return node::on_server(config, [](server::LocalServer& server) { return server.data().prepare_waiting_standby(); })
-        .map([] { return true; });
+        .transform([] { return true; });
 }
 
 }  // namespace pgcm::agent

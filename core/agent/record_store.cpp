@@ -39,7 +39,7 @@ class WitnessRecordStore final : public RecordStore {
     }
 
   private:
-    tl::unexpected<Error> unusable(const postgres::Failure& failure) const {
+    std::unexpected<Error> unusable(const postgres::Failure& failure) const {
         return fail(postgres::to_error(failure, "could not use the sync record on the witness " + witness_.name.str()));
     }
 
@@ -73,7 +73,7 @@ class EtcdRecordStore final : public RecordStore {
     }
 
   private:
-    static tl::unexpected<Error> unusable(const etcd::Failure& failure) {
+    static std::unexpected<Error> unusable(const etcd::Failure& failure) {
         return fail("could not use the sync record in etcd: " + failure.message);
     }
 

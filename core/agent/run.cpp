@@ -132,7 +132,7 @@ class Runner {
 
     Result<void> check_members() {
         if (!options_.for_real() || workers_.is_agent_held()) return {};
-        return demote_if_members_are_lost(config_).map([this](bool is_demoted) {
+        return demote_if_members_are_lost(config_).transform([this](bool is_demoted) {
             if (is_demoted)
                 log_.say(node::Level::warning, "members",
                          "the server has slots of unknown nodes, so it starts as a standby");
@@ -288,7 +288,7 @@ class Runner {
     Result<void> begin_hold() {
         reload_state_.reset();
         await_pending_writes();
-        return drop_guard().map([this] { watch_lock_.unlock(); });
+        return drop_guard().transform([this] { watch_lock_.unlock(); });
     }
 
     // PROTOCOL.md, "The hold". The worker runs the server, so there is no lease and no guard. Health checks,

@@ -234,7 +234,7 @@ asio::awaitable<postgres::Answer<void>> Voter::open(milliseconds timeout) {
         std::string sql = "SELECT pg_advisory_unlock_all()";
         const auto unlocked = co_await session_->query(std::move(sql), timeout, postgres::Delay::waits);
         if (unlocked) co_return postgres::Answer<void>{};
-        if (unlocked.error().reach == Reach::stalled) co_return tl::unexpected(unlocked.error());
+        if (unlocked.error().reach == Reach::stalled) co_return std::unexpected(unlocked.error());
     }
     auto opened = co_await connect(timeout);
     is_unreachable_ = !opened && opened.error().reach == Reach::silent;

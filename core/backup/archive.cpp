@@ -25,7 +25,7 @@ Backups in_archive_of(Backups backups, const Backup& one) {
 Result<Archive> Archive::with(Repository& repository, const Backups& backups) {
     if (backups.empty())
         return fail(ErrorCode::refused, "the repository has no backup of this cluster", "pgcm backup now");
-    return repository.wal_files(backups.back()).map([&](const ArchiveListing& listing) {
+    return repository.wal_files(backups.back()).transform([&](const ArchiveListing& listing) {
         return Archive{repository, backups, listing};
     });
 }
@@ -58,7 +58,7 @@ Timeline Archive::newest_timeline() const {
 // A file that has expired, or is older than the repository, describes only WAL from before that timeline's backups.
 Result<std::string> Archive::history(Timeline timeline) const {
     if (timeline <= Timeline{1} || !listing_.names.contains(history_name(timeline))) return "";
-    return repository_.history(backups_.back(), timeline).map_error([&](const Error& error) {
+    return repository_.history(backups_.back(), timeline).transform_error([&](const Error& error) {
         return Error{ErrorCode::refused,
                      "could not read " + history_name(timeline) + " from the archive: " + error.what,
                      "see `pgcm backup list` and `pgcm status`"};
@@ -66,7 +66,7 @@ Result<std::string> Archive::history(Timeline timeline) const {
 }
 
 Result<Lineage> Archive::lineage(Timeline timeline) const {
-    return history(timeline).map([&](const std::string& text) {
+    return history(timeline).transform([&](const std::string& text) {
         return Lineage{timeline, postgres::read_history(text)};
     });
 }

@@ -26,14 +26,14 @@ class BackupCommand : operation::Command {
         if (done) done = distribute(settings);
         if (done && !settings.is_off()) done = restart_if_needed();
         if (done && !settings.is_off()) done = settings.every > 0ms ? take_backup(false) : Result<void>{};
-        return done.map([this] { return report_; });
+        return done.transform([this] { return report_; });
     }
 
     Result<OperationReport> back_up(bool is_full) {
         if (options_.dry_run)
             if (auto shown = options_.agree(describe_local_expiry(cluster_.config())); !shown)
                 return fail(shown.error());
-        return take_backup(is_full).map([this] { return report_; });
+        return take_backup(is_full).transform([this] { return report_; });
     }
 
   private:
@@ -42,7 +42,9 @@ class BackupCommand : operation::Command {
     }
 
     Result<void> order(const NodeName& node, Order kind, const nlohmann::json& arguments) {
-        return agents_.send(node, kind, arguments).map([this](const nlohmann::json& answer) { answer_ = answer; });
+        return agents_.send(node, kind, arguments).transform([this](const nlohmann::json& answer) {
+            answer_ = answer;
+        });
     }
 
     // Adds what depends on the contents of the repository.
@@ -111,7 +113,7 @@ class BackupCommand : operation::Command {
             .and_then([this](const auto& operation) {
                 return operation::run_operation(cluster_, operation, {options_.progress});
             })
-            .map([this](const operation::PlannedOperation& done) {
+            .transform([this](const operation::PlannedOperation& done) {
                 std::ranges::copy(done.report().steps, std::back_inserter(report_.steps));
             });
     }

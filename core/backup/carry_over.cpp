@@ -39,7 +39,8 @@ constexpr std::array role_settings{postgres::mark_setting,    postgres::pause_se
 Result<void> create_roles_and_schema(const node::HostServer& server) {
     auto sql = node::end_rotation_sql();
     for (const auto setting : role_settings) sql += fmt::format("ALTER ROLE pgcm RESET {};", setting);
-    return node::update_privileges(server).and_then([&] { return query_row(server, sql); }).map([](const auto&) {});
+    return node::update_privileges(server).and_then([&] { return query_row(server, sql); }).transform([](const auto&) {
+    });
 }
 
 // Reserves WAL from the beginning of the timeline. A copy that was a primary before has slots already.
@@ -101,7 +102,7 @@ Result<Timeline> forget_former_cluster(const node::HostServer& restored) {
     return create_roles_and_schema(restored)
         .and_then([&] { return query_row(restored, std::string{sql}); })
         .and_then([&](const auto&) { return read_server_state(restored); })
-        .map([](const ServerState& state) { return state.timeline; });
+        .transform([](const ServerState& state) { return state.timeline; });
 }
 
 Result<void> note_departure(const std::string& data_dir, Timeline timeline, const Departure& departure) {

@@ -26,24 +26,24 @@ Detail RestoreCoordinator::execute(const operation::PlannedStep& step) {
 
     switch (task) {
         case Task::restore: return restore();
-        case Task::await_copies: return await_copies().map(no_detail);
-        case Task::await_holds: return await_holds(operation::hold_timeout).map(no_detail);
-        case Task::hold_agent: return hold_agent().map(no_detail);
-        case Task::await_stops: return await_stops().map(no_detail);
-        case Task::stop_server: return stop_server().map(no_detail);
+        case Task::await_copies: return await_copies().transform(no_detail);
+        case Task::await_holds: return await_holds(operation::hold_timeout).transform(no_detail);
+        case Task::hold_agent: return hold_agent().transform(no_detail);
+        case Task::await_stops: return await_stops().transform(no_detail);
+        case Task::stop_server: return stop_server().transform(no_detail);
         case Task::promote: return promote_kept_copy();
         case Task::swap: return check_nobody_left().and_then([this] { return swap(); });
-        case Task::start_new: return run_server().map(no_detail);
+        case Task::start_new: return run_server().transform(no_detail);
         case Task::serve: return run_server().and_then([this] { return serve(); });
         case Task::await_standbys: return run_server().and_then([this] { return await_standbys(); });
-        case Task::release_new: return release_new().map(no_detail);
+        case Task::release_new: return release_new().transform(no_detail);
         case Task::start_old: return start_old();
         case Task::release_old:
             if (host_.is_agent_held()) offer_first_lease(0);
-            return release().map(no_detail);
+            return release().transform(no_detail);
         case Task::discard: break;
     }
-    return discard().map(no_detail);
+    return discard().transform(no_detail);
 }
 
 RestoreCoordinator::OnFailure RestoreCoordinator::on_failure(const operation::PlannedStep& step) const {
@@ -90,7 +90,7 @@ Result<void> RestoreCoordinator::check_goes_on() {
 Result<void> RestoreCoordinator::hold_agent() {
     return (host_.is_agent_held() ? run_server() : Result<void>{})
         .and_then([this] { return await_holds(operation::hold_timeout); })
-        .map([this] { host_.checkpoint(); })
+        .transform([this] { host_.checkpoint(); })
         .and_then([this] { return hold_own_agent(); });
 }
 
@@ -147,7 +147,7 @@ Result<void> RestoreCoordinator::release_new() {
     });
     return (has_successor() || !left.empty() ? Result<void>{} : run_server())
         .and_then([this] { return adopt_membership(); })
-        .map([this] { offer_first_lease(record_.term); })
+        .transform([this] { offer_first_lease(record_.term); })
         .and_then([this] { return release(); });
 }
 

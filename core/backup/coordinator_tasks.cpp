@@ -30,7 +30,7 @@ class CoordinatorTasks final : public RestoreCoordinator {
         return local_repository(config())
             .and_then([&](const auto& repository) { return copy.restore(*repository, *record_.plan, watch); })
             .and_then([&] { return promote(watch); })
-            .map([this](const std::string& reached) { return describe(*record_.plan) + "; " + reached; });
+            .transform([this](const std::string& reached) { return describe(*record_.plan) + "; " + reached; });
     }
 
     Result<void> order_participants() {
@@ -71,7 +71,7 @@ class CoordinatorTasks final : public RestoreCoordinator {
             if (!captured) return fail(captured.error());
             if (!*captured) return fail(captured_path() + " is missing");
             return carry_over_catalog(restored, **captured, config(), *members, operation_.without_steps())
-                .map([this](Timeline timeline) { record_.timeline = timeline; });
+                .transform([this](Timeline timeline) { record_.timeline = timeline; });
         };
         const auto copy = copies_.incoming();
         auto done = copy.adopt_configuration();
@@ -79,7 +79,7 @@ class CoordinatorTasks final : public RestoreCoordinator {
         if (done) done = copy.promote(**repository, record_.plan, carry_over, watch);
         if (done && record_.timeline <= record_.left)
             return fail("the copy got the timeline " + to_string(record_.timeline) + ", which is in use");
-        return done.map([&] { return detail; });
+        return done.transform([&] { return detail; });
     }
 
     // Each program of a participant ends by itself if it makes no progress.
@@ -127,7 +127,7 @@ class CoordinatorTasks final : public RestoreCoordinator {
     Detail swap() override {
         if (copies_.incoming().exists() && !copies_.outgoing().exists())
             if (const auto completed = complete_copy(copies_.incoming()); !completed) return fail(completed.error());
-        return copies_.swap().map([this] { return copies_.outgoing().path(); });
+        return copies_.swap().transform([this] { return copies_.outgoing().path(); });
     }
 
     RestoreHost& copies_;

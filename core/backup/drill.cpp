@@ -82,7 +82,7 @@ class DrillSteps {
         auto plan = draft;
         auto done =
             step("restore", "restore " + describe(draft), [&] {
-                return copy_.restore(repository, draft, {}).and_then(prepare).map([&](const RestorePlan& final) {
+                return copy_.restore(repository, draft, {}).and_then(prepare).transform([&](const RestorePlan& final) {
                     plan = final;
                 });
             }).and_then([&] {
@@ -232,7 +232,7 @@ class SpareDrill {
         if (!installation) return fail(installation.error());
         const auto copy = side_copy(installation->bin_dir);
         DrillSteps steps{copy, kind_, options_};
-        return steps.remove().map([&] { return steps.report(); });
+        return steps.remove().transform([&] { return steps.report(); });
     }
 
     Result<OperationReport> restore(const Settings& settings, const Target& target) const {
@@ -250,9 +250,9 @@ class SpareDrill {
                 [&] { return complete_plan(**repository, *draft, target, copy.files(), is_shared_host); });
         };
         DrillSteps steps{copy, kind_, options_};
-        return steps.make_room(*draft).and_then([&] { return steps.run(**repository, *draft, prepare); }).map([&] {
-            return steps.report();
-        });
+        return steps.make_room(*draft)
+            .and_then([&] { return steps.run(**repository, *draft, prepare); })
+            .transform([&] { return steps.report(); });
     }
 
     // A backup of Debian's layout has no configuration files.
@@ -280,7 +280,7 @@ Result<OperationReport> run_drill(const config::Config& config, DrillKind kind, 
     DrillSteps steps{copy, kind, options};
     if (kind == DrillKind::remove) {
         if (!copy.exists()) return fail(ErrorCode::refused, "there is no drill in " + copy.path());
-        return steps.remove().map([&] { return steps.report(); });
+        return steps.remove().transform([&] { return steps.report(); });
     }
 
     const auto repository = local_repository(config);
@@ -290,11 +290,11 @@ Result<OperationReport> run_drill(const config::Config& config, DrillKind kind, 
     if (auto room = steps.make_room(*plan); !room) return fail(room.error());
 
     const auto done =
-        steps.run(**repository, *plan, [&] { return copy.adopt_configuration().map([&] { return *plan; }); });
+        steps.run(**repository, *plan, [&] { return copy.adopt_configuration().transform([&] { return *plan; }); });
     if (!options.dry_run)
         record_drill(config, kind, steps.report(), done,
                      describe(*plan) + (target.accepts_partial ? ", with --partial" : ""));
-    return done.map([&] { return steps.report(); });
+    return done.transform([&] { return steps.report(); });
 }
 
 Result<OperationReport> run_drill_in(const std::string& directory, const Settings& settings, DrillKind kind,

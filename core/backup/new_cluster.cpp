@@ -76,7 +76,7 @@ Result<std::string> draft_and_notes(Repository& repository, const Settings& sett
     if (!draft) return fail(draft.error());
     if (asks_servers)
         if (auto down = last_writers(repository).and_then(check_servers_are_down); !down) return fail(down.error());
-    return inspect_repositories(settings, {}, work_dir).map([&](const Inspection& inspection) {
+    return inspect_repositories(settings, {}, work_dir).transform([&](const Inspection& inspection) {
         return json_text({{"plan", *draft}, {"inspection", inspection}});
     });
 }
@@ -108,7 +108,7 @@ Result<std::string> restore_and_promote(Repository& repository, const NewData& d
     const auto forget = [&](const node::HostServer& restored, const std::string& reached) {
         detail = reached;
         addresses->merge(former_addresses(restored));
-        return forget_former_cluster(restored).map([&](Timeline begun) { timeline = begun; });
+        return forget_former_cluster(restored).transform([&](Timeline begun) { timeline = begun; });
     };
     if (auto promoted = copy.promote(repository, *plan, forget, {}); !promoted) return fail(promoted.error());
     // The server takes a history file that it could not fetch for one that does not exist.
@@ -120,7 +120,7 @@ Result<std::string> restore_and_promote(Repository& repository, const NewData& d
             return fail(free.error());
 
     const Departure departure{SystemClock{}.wall(), plan->newest, Departure::Kind::new_cluster};
-    return note_departure(copy.path(), timeline, departure).map([&] { return detail; });
+    return note_departure(copy.path(), timeline, departure).transform([&] { return detail; });
 }
 
 Result<std::string> replace_data(Repository& repository, const NewData& data, const node::HostServer& server,
@@ -195,7 +195,7 @@ Result<bootstrap::SetUp> init_from_backup(const std::string& cluster, bootstrap:
             return link_to_stanza(config, settings, plan.backup)
                 .and_then([&] { return store_in_cluster(config, settings); })
                 .and_then([&](const StoredSettings& stored) { return apply(config, stored); })
-                .map([&] { return describe(settings); });
+                .transform([&] { return describe(settings); });
         });
     };
     return bootstrap::init(cluster, request);

@@ -73,7 +73,7 @@ Result<ServerArchiving> read_archiving(const node::HostServer& server) {
     return query_row(server,
                      "SELECT (SELECT reset_val FROM pg_settings WHERE name = 'archive_command'),"
                      " current_setting('restore_command'), current_setting('archive_timeout')")
-        .map([](const std::vector<std::string>& row) {
+        .transform([](const std::vector<std::string>& row) {
             return ServerArchiving{
                 .archive_command = row.at(0), .restore_command = row.at(1), .has_timeout = row.at(2) != "0"};
         });
@@ -107,23 +107,24 @@ Result<void> remove_work_files(const std::string& work_dir) {
     Paths others;
     for (const auto& name : names_in(work_dir).value_or(Paths{}))
         if (!is_work_file(name)) others.push_back(fmt::format("{}/{}", work_dir, name));
-    return remove_unused(work_dir, others).map([](const Paths&) {});
+    return remove_unused(work_dir, others).transform([](const Paths&) {});
 }
 
 Result<std::vector<std::string>> archiving_statements(const config::Config& config, const Settings& settings,
                                                       const ServerArchiving& present) {
     if (settings.is_off())
-        return read_applied(config.state_dir).map([&](const StoredSettings& applied) {
+        return read_applied(config.state_dir).transform([&](const StoredSettings& applied) {
             return statements_to_stop_archiving(present, applied.settings);
         });
 
-    return open_repository(settings, backup_dir_of(config)).map([&](const std::unique_ptr<Repository>& repository) {
-        std::vector<std::string> statements{"SET archive_command = " + node::literal(repository->archive_command()),
-                                            "SET restore_command = " + node::literal(repository->restore_command()),
-                                            "SET archive_mode = on"};
-        if (!present.has_timeout) statements.emplace_back("SET archive_timeout = '1min'");
-        return statements;
-    });
+    return open_repository(settings, backup_dir_of(config))
+        .transform([&](const std::unique_ptr<Repository>& repository) {
+            std::vector<std::string> statements{"SET archive_command = " + node::literal(repository->archive_command()),
+                                                "SET restore_command = " + node::literal(repository->restore_command()),
+                                                "SET archive_mode = on"};
+            if (!present.has_timeout) statements.emplace_back("SET archive_timeout = '1min'");
+            return statements;
+        });
 }
 
 }  // namespace
@@ -135,7 +136,7 @@ Result<node::HostServer> local_server(const config::Config& config) {
 }
 
 Result<std::vector<std::string>> query_row(const node::HostServer& server, const std::string& sql) {
-    return node::query_as_superuser(server, sql, "pgcm").map([](const postgres::Table& table) {
+    return node::query_as_superuser(server, sql, "pgcm").transform([](const postgres::Table& table) {
         std::vector<std::string> cells;
         if (!table.rows.empty())
             for (const auto& cell : table.rows.front()) cells.push_back(cell.value_or(""));
@@ -144,7 +145,7 @@ Result<std::vector<std::string>> query_row(const node::HostServer& server, const
 }
 
 Result<ServerState> read_server_state(const node::HostServer& server) try {
-    return query_row(server, std::string{server_state_sql}).map([](const std::vector<std::string>& row) {
+    return query_row(server, std::string{server_state_sql}).transform([](const std::vector<std::string>& row) {
         return ServerState{row.at(0) == "t",
                            std::stoull(row.at(1)),
                            std::stoull(row.at(2)),
@@ -170,7 +171,7 @@ Result<StoredSettings> store_in_cluster(const config::Config& config, const Sett
         "{} WITH old AS (DELETE FROM pgcm.backup RETURNING version)"
         " INSERT INTO pgcm.backup SELECT pgcm.version_after(max(version)), '{}' FROM old RETURNING version",
         node::schema_sql, node::encrypt(node::backup_settings_purpose, *key, json_text(settings)));
-    return query_row(*server, sql).map([&](const auto& row) {
+    return query_row(*server, sql).transform([&](const auto& row) {
         return StoredSettings{std::stoll(row.at(0)), settings};
     });
 }
@@ -192,7 +193,7 @@ Result<StoredSettings> read_from_cluster(const config::Config& config, const nod
 }
 
 Result<StoredSettings> read_applied(const std::string& state_dir) try {
-    return read_file(applied_path(state_dir)).map([](const std::optional<std::string>& text) {
+    return read_file(applied_path(state_dir)).transform([](const std::optional<std::string>& text) {
         if (!text) return StoredSettings{};
         const auto document = read_json(*text);
         return StoredSettings{document.at("version"), document.at("settings").get<Settings>()};
@@ -231,7 +232,7 @@ Result<void> update_restore_command(const node::HostServer& server, const Reposi
     if (present->at(0) != released) return {};
     return query_row(server, "ALTER SYSTEM SET restore_command = " + node::literal(command))
         .and_then([&](const auto&) { return query_row(server, "SELECT pg_reload_conf()"); })
-        .map([](const auto&) {});
+        .transform([](const auto&) {});
 }
 
 Result<void> check_archiving_is_free(const config::Config& config, const node::HostServer& server, bool may_replace) {

@@ -23,7 +23,7 @@ class BackupOrderHandler {
             case Order::create: return create();
             case Order::test: done = test(); break;
             case Order::store:
-                return store_in_cluster(config_, settings()).map([](const StoredSettings& stored) {
+                return store_in_cluster(config_, settings()).transform([](const StoredSettings& stored) {
                     return json(stored.version);
                 });
             case Order::apply:
@@ -41,14 +41,15 @@ class BackupOrderHandler {
             case Order::check_room: done = check_room(); break;
             case Order::begin: done = begin(); break;
             case Order::record: return record();
-            case Order::kept: return kept_copies(config_).map([](const auto& names) { return json(names); });
+            case Order::kept: return kept_copies(config_).transform([](const auto& names) { return json(names); });
             case Order::finish:
                 return check_is_idle()
                     .and_then([this] { return remove_kept_copies(config_); })
-                    .map([](const auto& text) { return json(text); });
-            case Order::finished: return finished_copies(config_).map([](const auto& names) { return json(names); });
+                    .transform([](const auto& text) { return json(text); });
+            case Order::finished:
+                return finished_copies(config_).transform([](const auto& names) { return json(names); });
         }
-        return done.map([] { return json(); });
+        return done.transform([] { return json(); });
     }
 
   private:
@@ -60,7 +61,7 @@ class BackupOrderHandler {
     Result<json> inspect() const {
         const auto inspection = inspect_for_set_up(config_, settings(), order_.at("takes_over"), trial_dir());
         (void)remove_tree(trial_dir());
-        return inspection.map([](const Inspection& found) { return json(found); });
+        return inspection.transform([](const Inspection& found) { return json(found); });
     }
 
     Result<void> try_repository(const std::function<Result<void>(Repository&)>& use) const {
@@ -81,7 +82,7 @@ class BackupOrderHandler {
                     return repository.create(*server, own_systems(config_, state->system_identifier));
                 });
             })
-            .map([&] { return json(state->system_identifier); });
+            .transform([&] { return json(state->system_identifier); });
     }
 
     Result<void> test() const {
@@ -122,7 +123,7 @@ class BackupOrderHandler {
         const auto plan = plan_restore(config_, **repository, order_.at("target").get<Target>(), state->timeline);
         // Without it, what the restore discards would not be in the archive, and its new timeline could not get there.
         if (!archived) return fail(archived.error());
-        return plan.map([](const RestorePlan& found) { return json(found); });
+        return plan.transform([](const RestorePlan& found) { return json(found); });
     }
 
     Result<void> check_room() const {
@@ -145,7 +146,7 @@ class BackupOrderHandler {
 
     // Null: this node takes no part in that operation.
     Result<json> record() const {
-        return load_restore_record(config_.state_dir).map([this](const std::optional<RestoreRecord>& found) {
+        return load_restore_record(config_.state_dir).transform([this](const std::optional<RestoreRecord>& found) {
             return found && found->operation.id == order_.at("id").get<std::string>() ? json(*found) : json();
         });
     }

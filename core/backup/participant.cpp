@@ -38,7 +38,7 @@ Result<void> RestoreParticipant::follow_coordinator() {
         case Stage::serving:
         case Stage::releasing: break;
     }
-    return hold().and_then([this] { return host_.stop(); }).map([this] { show(postgres::stopped_session); });
+    return hold().and_then([this] { return host_.stop(); }).transform([this] { show(postgres::stopped_session); });
 }
 
 bool RestoreParticipant::may_leave() const {

@@ -102,7 +102,7 @@ class ParticipantTasks final : public RestoreParticipant {
         }
         if (new_primary() == nullptr) return false;
         return commands::by_hand(config(), {.kind = ActionKind::rejoin, .to = new_primary()->node})
-            .map([](const auto&) { return true; });
+            .transform([](const auto&) { return true; });
     }
 
     RestoreHost& copies_;

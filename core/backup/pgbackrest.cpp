@@ -104,7 +104,7 @@ class PgBackRest final : public Repository {
     Result<Backups> backups() override { return info().and_then(parse_restorable_backups); }
 
     Result<Addresses> writers(const Backup& backup) override {
-        return info({"--set=" + backup.label}).map([](const nlohmann::json& stanza) {
+        return info({"--set=" + backup.label}).transform([](const nlohmann::json& stanza) {
             const auto listed =
                 postgres::split(stanza.value("/backup/0/annotation"_json_pointer / writers_annotation, ""), ',');
             Addresses addresses{listed.begin(), listed.end()};
@@ -245,7 +245,7 @@ class PgBackRest final : public Repository {
 
     // Newer versions print their warnings about the configuration first, whatever the log level.
     Result<std::string> answer_of(const Invocation& invocation) const {
-        return long_output_of(invocation, work_dir_).map([](std::string text) {
+        return long_output_of(invocation, work_dir_).transform([](std::string text) {
             while (text.starts_with("P00   WARN: ")) text.erase(0, std::min(text.find('\n'), text.size()) + 1);
             return text;
         });

@@ -22,13 +22,13 @@ Result<RestorePlan> draft_plan(Repository& repository, const Archive& archive, c
         return choose_sound_backup(backups_on(archive.backups(), lineage), target, archive.listing().names, lineage);
     });
     if (!backup) return fail(backup.error());
-    return repository.tablespaces(*backup).map([&](const Tablespaces& found) {
+    return repository.tablespaces(*backup).transform([&](const Tablespaces& found) {
         return RestorePlan{*backup, target, found, left};
     });
 }
 
 Result<WalRange> wal_for(const Archive& archive, const RestorePlan& plan, const std::string& last_archived = {}) {
-    return archive.lineage(plan.target.timeline.value()).map([&](const Lineage& lineage) {
+    return archive.lineage(plan.target.timeline.value()).transform([&](const Lineage& lineage) {
         const auto bytes = plan.backup.segment_bytes;
         auto range = contiguous_wal(archive.listing().names, lineage, plan.backup.start, bytes, last_archived);
         const auto ends_later = [&](const Backup& backup) { return backup.end > range.end; };
@@ -78,7 +78,7 @@ Result<WalRange> check_draft(const Archive& archive, const RestorePlan& draft, c
         if (auto clear = archive.check_is_unambiguous(draft.target, draft.backup.segment_bytes); !clear)
             return fail(clear.error());
     return wal_for(archive, draft).and_then([&](const WalRange& range) {
-        return check_has_wal(draft, range).map([&] { return range; });
+        return check_has_wal(draft, range).transform([&] { return range; });
     });
 }
 
@@ -184,7 +184,7 @@ Result<RestorePlan> complete_plan(Repository& repository, RestorePlan draft, con
     if (is_shared_host)
         if (auto safe = check_creates_no_tablespace(draft, *range, reader); !safe) return fail(safe.error());
     if (!draft.target.is_open_ended()) return draft;
-    return fetch_partial_segment(repository, *archive, draft, copy).map([&] { return draft; });
+    return fetch_partial_segment(repository, *archive, draft, copy).transform([&] { return draft; });
 }
 
 Result<void> archive_until_now(const node::HostServer& primary, milliseconds timeout) {

@@ -20,7 +20,7 @@ NodeName node_in(const nlohmann::json& value) {
 }  // namespace
 
 Result<std::optional<RestoreRecord>> load_restore_record(const std::string& state_dir) try {
-    return read_file(server::restore_record_path(state_dir)).map([](const std::optional<std::string>& text) {
+    return read_file(server::restore_record_path(state_dir)).transform([](const std::optional<std::string>& text) {
         return text ? std::optional{read_json(*text).get<RestoreRecord>()} : std::nullopt;
     });
 } catch (const std::exception& error) {

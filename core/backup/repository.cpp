@@ -32,7 +32,9 @@ Result<Repositories> open_repositories(const Settings& settings, const std::stri
 }
 
 Result<std::unique_ptr<Repository>> open_repository(const Settings& settings, const std::string& work_dir) {
-    return open_repositories(settings, work_dir).map([](Repositories all) { return std::move(all.begin()->second); });
+    return open_repositories(settings, work_dir).transform([](Repositories all) {
+        return std::move(all.begin()->second);
+    });
 }
 
 std::string command_word(std::string_view word) {

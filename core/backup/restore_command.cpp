@@ -31,9 +31,9 @@ class RestoreCommand : operation::Command {
         if (done)
             done = server::run_blocking_step(
                 checks, options_.progress, "check", "check that the archive reaches " + describe(target),
-                [&] { return find_plan(target).map([&](const RestorePlan& found) { plan = found; }); });
+                [&] { return find_plan(target).transform([&](const RestorePlan& found) { plan = found; }); });
         for (const auto& node : nodes_)
-            if (done) done = agents_.send(node, Order::check_room, {{"plan", *plan}}).map([](const auto&) {});
+            if (done) done = agents_.send(node, Order::check_room, {{"plan", *plan}}).transform([](const auto&) {});
         if (!done) return fail(done.error());
 
         auto text = fmt::format(
@@ -86,12 +86,12 @@ class RestoreCommand : operation::Command {
             server::StepRunner step{report, options_.progress, "remove_copy", "remove the kept data on " + node.str()};
             if (!step.begin()) continue;
             const auto removed = agents_.send(node, Order::finish);
-            done = step.end(removed.map([](const auto&) {}), removed ? removed->get<std::string>() : "");
+            done = step.end(removed.transform([](const auto&) {}), removed ? removed->get<std::string>() : "");
         }
         for (const auto& node : absent_)
             report.steps.push_back(server::step_of("remove_copy", "remove the kept data on " + node, StepState::skipped,
                                                    "it is down; run this again when it is back"));
-        return done.map([&] { return report; });
+        return done.transform([&] { return report; });
     }
 
     Result<OperationReport> abandon() {
@@ -162,7 +162,7 @@ class RestoreCommand : operation::Command {
                 return fail(ErrorCode::usage, "after a restore, the same LSN is on two timelines",
                             "choose one with --timeline; `pgcm history` shows which one the restore has left");
         }
-        return agents_.send(primary(), Order::plan, {{"target", target}}).map([](const nlohmann::json& answer) {
+        return agents_.send(primary(), Order::plan, {{"target", target}}).transform([](const nlohmann::json& answer) {
             return answer.get<RestorePlan>();
         });
     }

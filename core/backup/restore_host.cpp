@@ -50,7 +50,7 @@ Result<std::vector<std::string>> kept_copies(const config::Config& config) {
 }
 
 Result<std::vector<std::string>> finished_copies(const config::Config& config) {
-    return read_file(finished_path(config)).map([](const std::optional<std::string>& text) {
+    return read_file(finished_path(config)).transform([](const std::optional<std::string>& text) {
         return postgres::split(text.value_or(""), '\n');
     });
 }
@@ -75,7 +75,7 @@ Result<std::string> remove_kept_copies(const config::Config& config) {
                              [](const auto& path) { return exists(path).value_or(false); });
     }
 
-    return update_kept_marker(config).map([&] {
+    return update_kept_marker(config).transform([&] {
         if (removed.empty()) return std::string{"it has none"};
         return fmt::format("{}{}{}", fmt::join(removed, ", "),
                            left.empty() ? "" : "; pgcm no longer uses, but does not delete: ", fmt::join(left, ", "));
@@ -109,7 +109,7 @@ Result<void> RestoreHost::adopt_membership() {
     auto done = node::forget_lease_file(config_.state_dir);
     if (done) done = remove_file(node::archive_position_path(config_.state_dir));
     if (done) done = node::store_recovery(config_, *parsed, State{});
-    return done.and_then([this] { return config::load(config_.path); }).map([this](const config::Config& loaded) {
+    return done.and_then([this] { return config::load(config_.path); }).transform([this](const config::Config& loaded) {
         config_ = loaded;
     });
 }

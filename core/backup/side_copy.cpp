@@ -51,7 +51,7 @@ Result<std::string> disable_subscriptions(const node::HostServer& server) {
                server,
                "WITH changed AS (UPDATE pg_subscription SET subenabled = false WHERE subenabled RETURNING subname)"
                " SELECT '; disabled the subscriptions ' || string_agg(quote_ident(subname), ', ') FROM changed")
-        .map([](const postgres::Table& table) { return output::printable(table.single().value_or("")); });
+        .transform([](const postgres::Table& table) { return output::printable(table.single().value_or("")); });
 }
 
 // pg_rewind would otherwise take the wrong fork for a node that was down (FACTS.md 64). No archiver has seen the file.
@@ -263,7 +263,7 @@ Result<node::HostServer> SideCopy::start() const {
     // Also for whoever starts it by hand.
     return server::set_parameters(path_, {{"archive_mode", "off"}})
         .and_then([this] { return scratch().start(server_options(), server::ScratchServer::Lifetime::until_stopped); })
-        .map([this] { return login(); });
+        .transform([this] { return login(); });
 }
 
 bool SideCopy::is_running() const {

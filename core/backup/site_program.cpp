@@ -36,7 +36,7 @@ class SiteProgram final : public Repository {
     }
 
     Result<Inventory> inventory() override {
-        return backups().map([](const Backups& all) { return Inventory{.backups = all}; });
+        return backups().transform([](const Backups& all) { return Inventory{.backups = all}; });
     }
 
     Result<Addresses> writers(const Backup& /*backup*/) override { return {}; }
@@ -58,7 +58,7 @@ class SiteProgram final : public Repository {
     }
 
     Result<ArchiveListing> wal_files(const Backup& backup) override {
-        return long_output_of(call({"wal", backup.label}), work_dir_).map([](const std::string& text) {
+        return long_output_of(call({"wal", backup.label}), work_dir_).transform([](const std::string& text) {
             const auto names = postgres::split(text, '\n');
             return ArchiveListing{{names.begin(), names.end()}};
         });
@@ -69,7 +69,7 @@ class SiteProgram final : public Repository {
         const auto text =
             run_to_success(call({"fetch", history_name(timeline), path})).and_then([&] { return read_file(path); });
         (void)remove_file(path);
-        return text.map([](const std::optional<std::string>& content) { return content.value_or(""); });
+        return text.transform([](const std::optional<std::string>& content) { return content.value_or(""); });
     }
 
     Result<void> restore(const Backup& backup, const std::string& directory, const Tablespaces& places,
@@ -99,7 +99,7 @@ class SiteProgram final : public Repository {
 
     template <class Read>
     Result<std::invoke_result_t<Read, nlohmann::json>> list(Read read) const try {
-        return long_output_of(call({"list"}), work_dir_).map([&](const std::string& text) {
+        return long_output_of(call({"list"}), work_dir_).transform([&](const std::string& text) {
             return read(read_json(text));
         });
     } catch (const std::exception& error) {

@@ -51,7 +51,7 @@ Addresses former_addresses(const node::HostServer& restored) {
     const auto members = config::read_setting(setting ? setting->single().value_or("") : "");
     if (!members) return {};
     const auto text = config::with_members("[cluster]\nname = \"former\"\n", *members);
-    return config::parse(text, "the restored membership").map(addresses_of).value_or(Addresses{});
+    return config::parse(text, "the restored membership").transform(addresses_of).value_or(Addresses{});
 }
 
 Result<bool> check_servers_are_down(const Addresses& addresses) {
@@ -116,7 +116,7 @@ Result<void> check_has_no_other_writer(Repository& repository, const config::Con
     if (!writers) return fail(writers.error());
     const auto is_writer = [&](const std::string& address) { return writers->contains(address); };
     if (std::ranges::any_of(addresses_of(config), is_writer)) return {};
-    return check_servers_are_down(*writers).map([](bool) {});
+    return check_servers_are_down(*writers).transform([](bool) {});
 }
 
 }  // namespace pgcm::backup

@@ -52,7 +52,7 @@ Result<void> WalReader::fetch(const std::string& segment) {
     const auto fetched = make_directory(work_dir_).and_then(
         [&] { return server::run_wal_command(files_, restore_command_, segment, path, longest_silence); });
     if (!fetched) (void)remove_file(path);
-    return fetched.map_error([&](const Error& error) {
+    return fetched.transform_error([&](const Error& error) {
         return Error{error.code, "could not fetch " + segment + " from the archive: " + error.what, {}};
     });
 }

@@ -92,7 +92,7 @@ class HandBack {
                         "let the agent start or rejoin it first: pgcm status");
         return find_superuser(server_, caller_login_)
             .and_then([&] { return is_patroni_connected(server_); })
-            .map([&](bool is_connected) { under_patroni_ = is_connected; });
+            .transform([&](bool is_connected) { under_patroni_ = is_connected; });
     }
 
     Result<void> check_routes() {
@@ -199,7 +199,8 @@ SELECT FROM regexp_split_to_table(current_setting('synchronized_standby_slots', 
         const auto dropped = query_as_superuser(server_, fmt::format(sql, copy_names));
         if (!dropped) return fail(dropped.error());
         if (dropped->rows.empty()) return {};
-        return query_as_superuser(server_, "ALTER SYSTEM RESET synchronized_standby_slots").map([](const Table&) {});
+        return query_as_superuser(server_, "ALTER SYSTEM RESET synchronized_standby_slots").transform([](const Table&) {
+        });
     }
 
     Result<void> remove_logins() const {
@@ -211,7 +212,7 @@ SELECT FROM regexp_split_to_table(current_setting('synchronized_standby_slots', 
         return edit_file(hba_file->single().value_or(""), node::without_own_hba_entries)
             .and_then([&] { return edit_file(passfile_of(server_), without_pgcm); })
             .and_then([&] { return query_as_superuser(server_, "SELECT pg_reload_conf()"); })
-            .map([](const Table&) {});
+            .transform([](const Table&) {});
     }
 
     const config::Config& config_;

@@ -208,7 +208,7 @@ StepResult HostSteps::replace_configuration(const std::string& toml) const {
     std::optional<Ownership> ownership;
     if (is_superuser()) ownership = Ownership{0, 0, 0600};
     if (auto kept = write_file(backup, **old_text, ownership); !kept) return fail(kept.error());
-    return write_configuration(toml).map([&](const auto&) { return "the old file is kept as " + backup; });
+    return write_configuration(toml).transform([&](const auto&) { return "the old file is kept as " + backup; });
 }
 
 void HostSteps::start_agent(bool reload) {

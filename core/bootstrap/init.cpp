@@ -274,7 +274,7 @@ class Init {
             address_ = node::configured_host(local_node());
             if (check()) return {};
         }
-        return first_host_address().map([&](const std::string& first) { address_ = first; });
+        return first_host_address().transform([&](const std::string& first) { address_ = first; });
     }
 
     Result<void> choose_ports() {
@@ -282,7 +282,7 @@ class Init {
             return fail(ErrorCode::usage, "--http-port cannot change an existing cluster",
                         "omit it, and edit serve.listen in " + request_.config_file);
         if (keeps_configuration_ || (request_.instance.empty() && request_.http_port == 0)) return {};
-        return others_.choose_http_port(request_.http_port, address_).map([&](int port) { http_port_ = port; });
+        return others_.choose_http_port(request_.http_port, address_).transform([&](int port) { http_port_ = port; });
     }
 
     // Changes nothing.
@@ -314,7 +314,7 @@ class Init {
             return fail(ErrorCode::refused,
                         "setting " + words_of(settings_) + " requires a restart, and clients are connected",
                         "use --restart to restart the server and disconnect its clients");
-        return plan_roles(server_, hosts_of(config_)).map([&](const RolePlan& plan) { roles_ = plan; });
+        return plan_roles(server_, hosts_of(config_)).transform([&](const RolePlan& plan) { roles_ = plan; });
     }
 
     // Two tools that both promote standbys would create two primaries.

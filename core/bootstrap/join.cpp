@@ -429,7 +429,7 @@ class Join {
             standby.socket_dir = socket->get("host").value_or(server_.socket_dir);
         if (listed_node() == nullptr)
             toml_ += "\n" + node_section(name_, address_, standby, cluster_.primary.conninfo) + site_keys();
-        return config::parse(toml_, request_.config_file, {name_, ""}).map([&](const config::Config& parsed) {
+        return config::parse(toml_, request_.config_file, {name_, ""}).transform([&](const config::Config& parsed) {
             config_ = parsed;
         });
     }
@@ -455,7 +455,7 @@ class Join {
         auto done = remove_data_directory(server_);
         if (done) done = end_creation(server_);
         if (done)
-            done = find_server(server_.data_dir, server_.bin_dir).map([&](const HostServer& created) {
+            done = find_server(server_.data_dir, server_.bin_dir).transform([&](const HostServer& created) {
                 server_.port = created.port;
             });
         if (done) done = plan_configuration();

@@ -66,7 +66,8 @@ Result<void> move_data_directory(const HostServer& server, const std::string& ba
 
 Result<void> remove_data_directory(const HostServer& server) {
     if (!is_mount_point(server.data_dir) && !is_link(server.data_dir)) return remove_tree(server.data_dir);
-    return empty_directory(real_place(server.data_dir), {server.data_dir + "/lost+found"}).map([](const Paths&) {});
+    return empty_directory(real_place(server.data_dir), {server.data_dir + "/lost+found"}).transform([](const Paths&) {
+    });
 }
 
 }  // namespace pgcm::bootstrap

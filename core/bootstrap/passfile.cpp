@@ -23,7 +23,7 @@ Result<std::string> read_passfile(const HostServer& server) {
                     "chmod 0600 " + shell_quoted(path));
 
     const AsOwner owner{parent_of(path)};
-    return read_file(path).map([](const auto& text) { return text.value_or(""); });
+    return read_file(path).transform([](const auto& text) { return text.value_or(""); });
 }
 
 Result<void> store_passwords(const HostServer& server, const Passwords& passwords, const config::Config& config) {

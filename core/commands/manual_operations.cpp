@@ -60,7 +60,7 @@ class Command {
             Result<void> leads;
             if (lacks_lease() && has_agent() && !request_.dry_run) leads = co_await verify_lease();
             if (leads) leads = co_await force_commits();
-            co_return leads.map([this] { return answer_; });
+            co_return leads.transform([this] { return answer_; });
         }
         if (auto allowed = weigh(*to); !allowed) co_return fail(allowed.error());
         if (needs_nothing(*to)) co_return answer_;

@@ -104,7 +104,9 @@ Result<Parameter> parse_reset(const std::string& name) {
     if (name.find('=') != std::string::npos)
         return fail(ErrorCode::usage, fmt::format("invalid argument \"{}\": --reset takes no value", name),
                     "for example: pgcm settings --reset work_mem");
-    return parse_parameter(name + "=").map([](const Parameter& parsed) { return Parameter{parsed.name, "", true}; });
+    return parse_parameter(name + "=").transform([](const Parameter& parsed) {
+        return Parameter{parsed.name, "", true};
+    });
 }
 
 bool weakens_durability(const Parameter& parameter) {

@@ -172,7 +172,7 @@ asio::awaitable<std::optional<MissingPoolerFile>> find_missing_pooler_file(const
 Result<MembersRequest> request_to_remove(const config::Config& config, const NodeName& pooler) {
     if (std::ranges::count(config.poolers, pooler, &config::Pooler::name) == 0)
         return fail(ErrorCode::usage, pooler.str() + " is not a pooler of the cluster", "pgcm pooler list");
-    return check_not_in_file(config, pooler).map([&] {
+    return check_not_in_file(config, pooler).transform([&] {
         return pooler_change("remove pooler " + pooler.str(), pooler, {});
     });
 }

@@ -33,7 +33,7 @@ class RebuildCommand {
             return options_.restarts ? cluster_.run(restart_server(config(), cluster_.resolver(), node_, primary_))
                                      : ask_and_wait();
         };
-        return server::run_blocking_step(answer.report, options_.progress, name, what, work).map([&] {
+        return server::run_blocking_step(answer.report, options_.progress, name, what, work).transform([&] {
             return answer;
         });
     }

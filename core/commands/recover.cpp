@@ -79,7 +79,7 @@ class RecoverCommand {
 
   private:
     using Task = asio::awaitable<Result<void>>;
-    using Plan = tl::expected<failover::RecoveryPlan, failover::RecoveryRefusal>;
+    using Plan = std::expected<failover::RecoveryPlan, failover::RecoveryRefusal>;
 
     // Until the membership is stored, an interruption leaves the old cluster, whose agent fences the promoted server.
     Task take_over() {

@@ -95,7 +95,7 @@ Result<NodeName> primary_for_restart(const View& view, const NodeName& node) {
     if (!primary) return fail(primary.error());
     auto ready = operation::check_agent_can_act(view, node);
     if (!ready) ready.error().what.insert(0, "cannot restart " + node.str() + ": ");
-    return ready.map([&] { return (*primary)->node; });
+    return ready.transform([&] { return (*primary)->node; });
 }
 
 asio::awaitable<Result<void>> restart_server(const config::Config& config, postgres::Resolver& resolver, NodeName node,

@@ -114,7 +114,7 @@ class SettingsCommand {
         cluster.probe();
         rolls_ = operation::check_operations_supported(cluster).has_value();
         if (!rolls_) return {};
-        return plan_rolling_restart(cluster, false).map([](const operation::PlannedOperation&) {});
+        return plan_rolling_restart(cluster, false).transform([](const operation::PlannedOperation&) {});
     }
 
     Result<void> check_deferral(const std::vector<Parameter>& changes) const {

@@ -112,7 +112,7 @@ class SwitchoverCommand {
     bool concerns_cluster(const Reason& reason) const { return !reason.node || reason.node == from_; }
 
     // The deciding cause is the message, and the hint has the others.
-    tl::unexpected<Error> refusal(const std::string& what, Reasons reasons) const {
+    std::unexpected<Error> refusal(const std::string& what, Reasons reasons) const {
         std::stable_partition(reasons.begin(), reasons.end(),
                               [this](const Reason& reason) { return concerns_cluster(reason); });
         if (reasons.front().rule == Rule::libraries_differ)
@@ -139,7 +139,7 @@ class SwitchoverCommand {
 
     // What concerns the cluster, and the first obstacle of each standby. One that accepts connections is nearer to
     // taking over.
-    tl::unexpected<Error> no_target(const State& state) const {
+    std::unexpected<Error> no_target(const State& state) const {
         const auto what = "no standby can take over from " + from_.str();
         Reasons reasons;
         for (const auto& node : answer_.view.nodes) {

@@ -50,7 +50,7 @@ std::map<NodeName, Result<std::string>> reports_of_others(operation::BlockingClu
                                                           std::optional<WallTime> since) {
     std::map<NodeName, Result<std::string>> reports;
     for (const auto& [name, fields] : cluster.run(ask_other_agents(cluster, postgres::AdminRequest::report, since)))
-        reports[name] = fields->map([](const node::Fields& answer) { return answer.at(0); });
+        reports[name] = fields->transform([](const node::Fields& answer) { return answer.at(0); });
     return reports;
 }
 

@@ -20,7 +20,7 @@ constexpr std::size_t max_sections = 32;
 constexpr std::size_t max_keys = 256;  // in each section
 constexpr std::size_t max_value_bytes = std::size_t{16} * 1024;
 
-tl::unexpected<Error> wrong(std::string_view path, int line, std::string_view what, std::string hint = {}) {
+std::unexpected<Error> wrong(std::string_view path, int line, std::string_view what, std::string hint = {}) {
     return fail(ErrorCode::usage, fmt::format("{}:{}: {}", path, line, what), std::move(hint));
 }
 
@@ -152,7 +152,7 @@ Result<std::vector<IniSection>> parse_ini(std::string_view text, std::string_vie
             else
                 entry.invalid =
                     wrong(path, entry.line, fmt::format("{}: {}", toml_string(entry.key), error), "write %% for a %")
-                        .value();
+                        .error();
         }
     }
     return read;

@@ -24,7 +24,7 @@ std::string before_dot(const std::string& name) {
 
 constexpr std::size_t max_bytes = 1U << 20;
 
-tl::unexpected<Error> cannot_read(const std::string& path, std::error_code error) {
+std::unexpected<Error> cannot_read(const std::string& path, std::error_code error) {
     return fail(ErrorCode::usage, fmt::format("{}: cannot be read: {}", path, error.message()),
                 error == std::errc::permission_denied ? "run pgcm as a user who may read it"
                                                       : "give the right file with --config");

@@ -124,7 +124,7 @@ std::string print(const Measure& measure, std::uint64_t number) {
 }  // namespace
 
 Result<milliseconds> parse_duration(std::string_view text) {
-    return parse_amount(duration_measure, text).map([](std::uint64_t number) {
+    return parse_amount(duration_measure, text).transform([](std::uint64_t number) {
         return milliseconds{static_cast<std::int64_t>(number)};
     });
 }

@@ -68,7 +68,7 @@ asio::awaitable<Answer<Response>> Client::read(Request request, BootTime deadlin
         if (failure.reach == Reach::rejecting) all.reach = failure.reach;
         if (failure.reach == Reach::stalled) login_.doubt(token, clock_.now());
     }
-    co_return tl::unexpected(std::move(all));
+    co_return std::unexpected(std::move(all));
 }
 
 asio::awaitable<void> Client::read_from(std::size_t turn, Read& read) {
@@ -110,7 +110,7 @@ asio::awaitable<Answer<Response>> Client::write(Request request, BootTime deadli
 asio::awaitable<Answer<Response>> Client::call(Connection& member, const Request& request, BootTime deadline) {
     if (member.awaits_response()) {
         const auto resumed = co_await log_in(member, deadline);
-        if (!resumed) co_return tl::unexpected(resumed.error());
+        if (!resumed) co_return std::unexpected(resumed.error());
     }
 
     auto token = login_.token();
@@ -122,7 +122,7 @@ asio::awaitable<Answer<Response>> Client::call(Connection& member, const Request
     if (!may_hide_error && !needs_login(response.error(), !token.empty())) co_return response;
 
     const auto replaced = co_await replace_token(member, token, deadline);
-    if (!replaced) co_return tl::unexpected(replaced.error());
+    if (!replaced) co_return std::unexpected(replaced.error());
     token = login_.token();
     co_return co_await member.post(request, token, deadline);
 }
@@ -131,9 +131,9 @@ asio::awaitable<Answer<Response>> Client::call(Connection& member, const Request
 asio::awaitable<Answer<void>> Client::replace_token(Connection& member, std::string rejected, BootTime deadline) {
     asio::steady_timer pause(co_await asio::this_coro::executor);
     while (login_.token() == rejected) {
-        if (const auto denial = login_.denial(clock_.now())) co_return tl::unexpected(*denial);
+        if (const auto denial = login_.denial(clock_.now())) co_return std::unexpected(*denial);
         if (login_.begin(member, clock_.now())) co_return co_await log_in(member, deadline);
-        if (clock_.now() >= deadline) co_return tl::unexpected(Failure{Reach::stalled, "no login in time"});
+        if (clock_.now() >= deadline) co_return std::unexpected(Failure{Reach::stalled, "no login in time"});
 
         pause.expires_after(login_poll_period);
         co_await pause.async_wait(asio::use_awaitable);
@@ -146,7 +146,7 @@ asio::awaitable<Answer<void>> Client::log_in(Connection& member, BootTime deadli
     if (!auth_file_.empty()) credentials = read_credentials(auth_file_);
     if (!credentials) {
         login_.succeed(member, "");  // the token may be from a time when etcd's authentication was on
-        co_return tl::unexpected(Failure{Reach::rejecting, credentials.error().what});
+        co_return std::unexpected(Failure{Reach::rejecting, credentials.error().what});
     }
 
     const Request request{
@@ -171,7 +171,7 @@ asio::awaitable<Answer<void>> Client::log_in(Connection& member, BootTime deadli
     } else if (!member.awaits_response()) {
         login_.abandon(member);
     }
-    co_return tl::unexpected(failure);
+    co_return std::unexpected(failure);
 }
 
 }  // namespace pgcm::etcd

@@ -46,8 +46,8 @@ constexpr milliseconds longest_resumption = 20s;
 constexpr std::uint64_t max_response_bytes = 1U << 20U;
 constexpr std::size_t read_size = 4096;
 
-tl::unexpected<Failure> failure(Reach reach, std::string message, int code = 0) {
-    return tl::unexpected(Failure{reach, std::move(message), code});
+std::unexpected<Failure> failure(Reach reach, std::string message, int code = 0) {
+    return std::unexpected(Failure{reach, std::move(message), code});
 }
 
 Answer<void> load_certificates(ssl::context& context, const config::Etcd& settings) {
@@ -211,7 +211,7 @@ asio::awaitable<Answer<Response>> Connection::send(const Request& request, const
         if (!is_reused) {
             stream = std::make_unique<Stream>(Stream{tcp::socket(executor)});
             const auto connected = co_await connect(*stream, deadline);
-            if (!connected) co_return tl::unexpected(connected.error());
+            if (!connected) co_return std::unexpected(connected.error());
         }
 
         progress_ = Reach::stalled;
@@ -231,7 +231,7 @@ asio::awaitable<Answer<Response>> Connection::send(const Request& request, const
 
         // The member may have closed an idle connection. Each request can be repeated without harm.
         if (error && is_reused && error != asio::error::operation_aborted) continue;
-        if (error) co_return tl::unexpected(lost_connection(error, endpoint_.uses_tls));
+        if (error) co_return std::unexpected(lost_connection(error, endpoint_.uses_tls));
 
         if (response.keep_alive()) idle_ = std::move(stream);
         co_return read_response(response);

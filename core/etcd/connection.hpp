@@ -22,7 +22,7 @@ struct Failure {
 inline constexpr std::string_view no_response = "no response";
 
 template <class T>
-using Answer = tl::expected<T, Failure>;
+using Answer = std::expected<T, Failure>;
 
 struct Request {
     std::string path;  // below /v3/

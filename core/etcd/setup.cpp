@@ -30,7 +30,7 @@ struct Session {
     BootTime deadline;
 };
 
-tl::unexpected<Error> unusable(const config::Config& config, const Failure& failure) {
+std::unexpected<Error> unusable(const config::Config& config, const Failure& failure) {
     std::string hint;
     if (failure.reach != Reach::rejecting) hint = "check the URL, and that this host can reach etcd's client port";
     if (failure.mentions("permission denied"))
@@ -38,7 +38,7 @@ tl::unexpected<Error> unusable(const config::Config& config, const Failure& fail
     return fail(ErrorCode::refused, "could not use etcd: " + failure.message, std::move(hint));
 }
 
-tl::unexpected<Error> name_is_taken(const config::Config& config) {
+std::unexpected<Error> name_is_taken(const config::Config& config) {
     return fail(ErrorCode::refused, fmt::format("another cluster with the name \"{}\" uses this etcd", config.cluster),
                 "each cluster needs a name of its own (for a new one: pgcm init --cluster NAME); if the other one no "
                 "longer exists: "
@@ -72,7 +72,7 @@ asio::awaitable<Result<void>> set_key(const config::Config& config, std::string 
 // etcd asks for them only while its authentication is on, which may be later.
 Result<void> check_credentials(const config::Etcd& settings) {
     if (settings.auth_file.empty()) return {};
-    return read_credentials(settings.auth_file).map([](const Credentials&) {});
+    return read_credentials(settings.auth_file).transform([](const Credentials&) {});
 }
 
 asio::awaitable<Result<void>> check_access(const config::Config& config, Session& session) {

@@ -29,8 +29,8 @@ std::int64_t integer_in(const json& value) {
     return std::stoll(value.get<std::string>());
 }
 
-tl::unexpected<Failure> invalid_response() {
-    return tl::unexpected(Failure{Reach::rejecting, "could not parse the response of etcd"});
+std::unexpected<Failure> invalid_response() {
+    return std::unexpected(Failure{Reach::rejecting, "could not parse the response of etcd"});
 }
 
 std::optional<failover::EtcdEntry> parse_entry(const std::string& text) try {
@@ -111,7 +111,7 @@ Snapshot Store::snapshot_of(const json& range, const Response& response) const {
 asio::awaitable<Answer<Snapshot>> Store::read(BootTime deadline) {
     Request request{"kv/range", range()};
     const auto response = co_await client_.read(std::move(request), deadline);
-    if (!response) co_return tl::unexpected(response.error());
+    if (!response) co_return std::unexpected(response.error());
     try {
         co_return snapshot_of(response->body, *response);
     } catch (const std::exception&) {
@@ -139,7 +139,7 @@ asio::awaitable<Answer<Updated>> Store::update(Update update, BootTime deadline)
                      {"success", json::array({change, read_all})},
                      {"failure", json::array({read_all})}}};
     const auto response = co_await client_.write(std::move(request), deadline);
-    if (!response) co_return tl::unexpected(response.error());
+    if (!response) co_return std::unexpected(response.error());
     try {
         const bool succeeded = response->body.value("succeeded", false);
         const auto& keys = response->body.at("responses").at(succeeded ? 1 : 0).at("response_range");
@@ -152,11 +152,11 @@ asio::awaitable<Answer<Updated>> Store::update(Update update, BootTime deadline)
 asio::awaitable<Answer<void>> Store::set(std::string key, std::optional<std::string> value, BootTime deadline) {
     for (;;) {
         const auto snapshot = co_await read(deadline);
-        if (!snapshot) co_return tl::unexpected(snapshot.error());
+        if (!snapshot) co_return std::unexpected(snapshot.error());
 
         Update change{key, snapshot->at(key).revision, value};
         const auto updated = co_await update(std::move(change), deadline);
-        if (!updated) co_return tl::unexpected(updated.error());
+        if (!updated) co_return std::unexpected(updated.error());
         if (updated->succeeded) co_return Answer<void>{};
     }
 }
@@ -165,7 +165,7 @@ asio::awaitable<Answer<void>> Store::set(std::string key, std::optional<std::str
 asio::awaitable<Answer<void>> Store::test_update(BootTime deadline) {
     Update never{owner_key, std::numeric_limits<std::int64_t>::max(), ""};
     const auto updated = co_await update(std::move(never), deadline);
-    if (!updated) co_return tl::unexpected(updated.error());
+    if (!updated) co_return std::unexpected(updated.error());
     co_return Answer<void>{};
 }
 
@@ -173,7 +173,7 @@ asio::awaitable<Answer<LeaseId>> Store::grant_lease(milliseconds ttl, BootTime d
     Request request{"lease/grant",
                     {{"TTL", std::chrono::ceil<std::chrono::seconds>(ttl).count()}, {"ID", std::to_string(id)}}};
     const auto response = co_await client_.write(std::move(request), deadline);
-    if (!response) co_return tl::unexpected(response.error());
+    if (!response) co_return std::unexpected(response.error());
     try {
         co_return integer_in(response->body.at("ID"));
     } catch (const std::exception&) {
@@ -189,7 +189,7 @@ asio::awaitable<void> Store::keep_alive(LeaseId lease, BootTime deadline) {
 asio::awaitable<Answer<std::vector<Member>>> Store::members(BootTime deadline) {
     Request request{"cluster/member/list", json::object()};
     const auto response = co_await client_.read(std::move(request), deadline);
-    if (!response) co_return tl::unexpected(response.error());
+    if (!response) co_return std::unexpected(response.error());
     try {
         using Urls = std::vector<std::string>;
         std::vector<Member> voting;

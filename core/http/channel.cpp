@@ -11,7 +11,7 @@ namespace ssl = boost::asio::ssl;
 
 namespace {
 
-tl::unexpected<Error> refused(std::string_view key, const std::string& path, const boost::system::error_code& error) {
+std::unexpected<Error> refused(std::string_view key, const std::string& path, const boost::system::error_code& error) {
     return fail(ErrorCode::usage, "serve." + std::string(key) + ": " + path + ": " + error.message(),
                 "use readable PEM files with a matching certificate and key");
 }

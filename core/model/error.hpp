@@ -1,7 +1,7 @@
 #pragma once
 // What can go wrong, as a value. cmd/exit.hpp maps the code to an exit status, once.
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 #include <utility>
 
 namespace pgcm {
@@ -24,16 +24,16 @@ struct Error {
 };
 
 template <class T>
-using Result = tl::expected<T, Error>;
+using Result = std::expected<T, Error>;
 
-inline tl::unexpected<Error> fail(ErrorCode code, std::string what, std::string hint = {}) {
-    return tl::unexpected<Error>(Error{code, std::move(what), std::move(hint)});
+inline std::unexpected<Error> fail(ErrorCode code, std::string what, std::string hint = {}) {
+    return std::unexpected<Error>(Error{code, std::move(what), std::move(hint)});
 }
-inline tl::unexpected<Error> fail(std::string what, std::string hint = {}) {
+inline std::unexpected<Error> fail(std::string what, std::string hint = {}) {
     return fail(ErrorCode::failed, std::move(what), std::move(hint));
 }
-inline tl::unexpected<Error> fail(Error error) {
-    return tl::unexpected<Error>(std::move(error));
+inline std::unexpected<Error> fail(Error error) {
+    return std::unexpected<Error>(std::move(error));
 }
 
 }  // namespace pgcm

@@ -38,7 +38,7 @@ asio::awaitable<etcd::Answer<etcd::Snapshot>> EtcdProbe::read(BootTime deadline)
 
     const auto alarm = co_await store_.alarm(deadline);
     if (!alarm.empty())
-        co_return tl::unexpected(etcd::Failure{Reach::rejecting, "it refuses writes because of its alarm " + alarm});
+        co_return std::unexpected(etcd::Failure{Reach::rejecting, "it refuses writes because of its alarm " + alarm});
     had_no_alarm_at_ = clock_.now();
     co_return snapshot;
 }

@@ -146,7 +146,7 @@ void NodeProbe::measure_round_trip(nanoseconds took) {
 asio::awaitable<postgres::Answer<void>> NodeProbe::ask_status(Observation& seen, BootTime give_up_at) {
     const auto nonsense = [this](std::string what) {
         session_.close();
-        return tl::unexpected(postgres::Failure{Reach::rejecting, {}, std::move(what)});
+        return std::unexpected(postgres::Failure{Reach::rejecting, {}, std::move(what)});
     };
     const auto lifetime = settings_ && !settings_->seen.missing.empty() ? incomplete_settings_last : settings_last;
     bool anew = !settings_ || clock_.now() - settings_at_ >= lifetime;
@@ -157,7 +157,7 @@ asio::awaitable<postgres::Answer<void>> NodeProbe::ask_status(Observation& seen,
         auto sql = settings_ ? session_.planned_once(status_sql_) : status_sql_;
         if (anew) sql.insert(0, settings_sql(target_.witness) + ";");
         const auto answer = co_await ask(std::move(sql), give_up_at);
-        if (!answer) co_return tl::unexpected(answer.error());
+        if (!answer) co_return std::unexpected(answer.error());
         answered_at = clock_.now();
         if (answer->empty() || answer->back().rows.size() != 1 || answer->back().rows[0].size() != 3)
             co_return nonsense("unexpected result of the status query");
@@ -213,11 +213,11 @@ asio::awaitable<postgres::Answer<std::string>> NodeProbe::replication_command(po
     auto conninfo = target_.conninfo;
     conninfo.set("replication", "database");
     const auto opened = co_await session.connect(std::move(conninfo), left(give_up_at), postgres::Delay::waits);
-    if (!opened) co_return tl::unexpected(opened.error());
+    if (!opened) co_return std::unexpected(opened.error());
     give_up_at = std::max(give_up_at, clock_.now() + round_trips_per_statement * round_trip_);
     const auto tables = co_await session.query(std::move(command), left(give_up_at));
     session.close();
-    if (!tables) co_return tl::unexpected(tables.error());
+    if (!tables) co_return std::unexpected(tables.error());
     const bool told = !tables->empty() && !tables->front().rows.empty() && tables->front().rows[0].size() > 1;
     co_return told ? tables->front().rows[0][1].value_or("") : std::string{};
 }

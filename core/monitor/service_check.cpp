@@ -163,7 +163,7 @@ ServiceCheck::Task<postgres::Answer<void>> ServiceCheck::log_in(postgres::Sessio
 ServiceCheck::Task<postgres::Answer<void>> ServiceCheck::test_commit(postgres::Session& session) {
     std::string sql{activity_sql};
     auto tables = co_await session.query(sql, answer_timeout);
-    if (!tables) co_return tl::unexpected(tables.error());
+    if (!tables) co_return std::unexpected(tables.error());
     const auto read = [&tables] {
         const auto& row = tables->back().rows.at(0);
         return Activity{row.at(0).value_or(""), row.at(1).value_or(""), row.at(2).value_or("")};
@@ -181,7 +181,7 @@ ServiceCheck::Task<postgres::Answer<void>> ServiceCheck::test_commit(postgres::S
         if (tables) tables = co_await session.query(sql, answer_timeout);
         // The next test commits again only if this was a fault.
         if (!tables && !failover::is_server_fault(tables.error().sqlstate, tables.error().message)) activity_.reset();
-        if (!tables) co_return tl::unexpected(tables.error());
+        if (!tables) co_return std::unexpected(tables.error());
     }
     activity_ = read();
     co_return postgres::Answer<void>{};
@@ -204,7 +204,7 @@ ServiceCheck::Task<postgres::Answer<void>> ServiceCheck::test_databases(postgres
         const auto& [reach, sqlstate, message] = opened.error();
         if (sqlstate.empty()) break;
         if (failover::is_server_fault(sqlstate, message))
-            co_return tl::unexpected(postgres::Failure{Reach::accepting, sqlstate, message});
+            co_return std::unexpected(postgres::Failure{Reach::accepting, sqlstate, message});
     }
     co_return postgres::Answer<void>{};
 }

@@ -21,7 +21,7 @@ std::string damage_marker(const config::Config& config) {
 
 asio::awaitable<bool> is_marked_damaged(const config::Config& config) {
     const auto look = [&config] {
-        return exists(damage_marker(config)).map([](bool found) { return std::string{found ? "yes" : ""}; });
+        return exists(damage_marker(config)).transform([](bool found) { return std::string{found ? "yes" : ""}; });
     };
     const auto marked = co_await call_in_child(config.server.run_as, look, disk_timeout);
     co_return !marked.value_or("").empty();
@@ -29,7 +29,7 @@ asio::awaitable<bool> is_marked_damaged(const config::Config& config) {
 
 asio::awaitable<std::size_t> count_kept_copies(const config::Config& config) {
     const auto list = [&config] {
-        return server::side_copy_names(server_files(config), server::suspect_copy).map(pack);
+        return server::side_copy_names(server_files(config), server::suspect_copy).transform(pack);
     };
     const auto names = co_await call_in_child(config.server.run_as, list, disk_timeout);
     co_return unpack(names.value_or("")).size();
@@ -53,10 +53,10 @@ bool may_have_gone_back(const Observation& primary, const Observation& standby, 
 asio::awaitable<Result<void>> store_damage(const config::Config& config, bool is_damaged) {
     const auto store = [&] {
         const auto marker = damage_marker(config);
-        return (is_damaged ? write_file(marker, "") : remove_file(marker)).map([] { return std::string{}; });
+        return (is_damaged ? write_file(marker, "") : remove_file(marker)).transform([] { return std::string{}; });
     };
     const auto stored = co_await call_in_child(config.server.run_as, store, disk_timeout);
-    co_return stored.map([](const std::string&) {});
+    co_return stored.transform([](const std::string&) {});
 }
 
 asio::awaitable<void> allow_for_damage(const config::Config& config, const View& view, server::RejoinRequest& request,

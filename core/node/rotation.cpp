@@ -69,8 +69,9 @@ std::optional<Secrets> unseal_secrets(const std::string& sealed, const std::stri
 }
 
 Result<std::string> begin_rotation_sql(const Secrets& next, const std::string& previous_key) {
-    return postgres::scram_verifier_for_random(rotation_password(previous_key)).map([&](const std::string& verifier) {
-        return fmt::format(R"({0}
+    return postgres::scram_verifier_for_random(rotation_password(previous_key))
+        .transform([&](const std::string& verifier) {
+            return fmt::format(R"({0}
 CREATE ROLE {1} LOGIN PASSWORD '{2}';
 CREATE TABLE pgcm.rotation (sealed text NOT NULL);
 INSERT INTO pgcm.rotation VALUES ('{3}');
@@ -78,8 +79,8 @@ REVOKE ALL ON pgcm.rotation FROM PUBLIC, pgcm;
 GRANT CONNECT ON DATABASE pgcm TO {1};
 GRANT USAGE ON SCHEMA pgcm TO {1};
 GRANT SELECT ON pgcm.rotation TO pgcm, {1};)",
-                           end_rotation_sql(), rotation_role, verifier, seal_secrets(next, previous_key));
-    });
+                               end_rotation_sql(), rotation_role, verifier, seal_secrets(next, previous_key));
+        });
 }
 
 std::string end_rotation_sql() {
@@ -113,7 +114,7 @@ LocalSecrets unpack_secrets(const std::string& packed) {
 }
 
 Result<std::optional<Rotation>> read_rotation(const std::string& state_dir) try {
-    return pgcm::read_file(rotation_path(state_dir)).map([](const auto& text) -> std::optional<Rotation> {
+    return pgcm::read_file(rotation_path(state_dir)).transform([](const auto& text) -> std::optional<Rotation> {
         if (!text) return std::nullopt;
         const auto document = read_json(*text);
         return Rotation{secrets_in(document.at("previous")), secrets_in(document.at("next"))};

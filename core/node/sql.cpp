@@ -45,11 +45,11 @@ boost::asio::awaitable<postgres::Answer<Table>> connect_and_query(Conninfo conni
     postgres::Resolver resolver;
     postgres::Session session{executor, resolver};
     const auto opened = co_await session.connect(std::move(conninfo), login_timeout);
-    if (!opened) co_return tl::unexpected(opened.error());
+    if (!opened) co_return std::unexpected(opened.error());
     if (sql.empty()) co_return Table{};
 
     auto tables = co_await session.query(std::move(sql), query_timeout);
-    if (!tables) co_return tl::unexpected(tables.error());
+    if (!tables) co_return std::unexpected(tables.error());
     co_return std::move(tables->back());
 }
 
@@ -92,7 +92,7 @@ Result<HostServer> running_server(const std::string& data_dir, const std::string
 
     auto server = server_in(data_dir, bin_dir, *version);
     if (read_postmaster_pid(server) == 0) return fail("the server in " + data_dir + " is not running", "pgcm status");
-    return find_superuser(server, {}).map([&] { return server; });
+    return find_superuser(server, {}).transform([&] { return server; });
 }
 
 Conninfo clear_postgres_environment() {
@@ -162,7 +162,7 @@ Result<void> run_psql_script(const HostServer& server, const std::string& script
 
 Result<std::vector<std::string>> database_names(const HostServer& server) {
     return query_as_superuser(server, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY oid")
-        .map([](const postgres::Table& table) {
+        .transform([](const postgres::Table& table) {
             std::vector<std::string> names;
             for (const auto& row : table.rows) names.push_back(row.at(0).value_or(""));
             return names;

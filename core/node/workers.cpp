@@ -68,7 +68,7 @@ asio::awaitable<Result<std::string>> WorkerLauncher::run_upgrade_order(std::stri
     if (!outcome) co_return fail(outcome.error());
     if (!outcome->ok()) co_return fail(pgcm::to_error(*outcome, invocation));
     // The reply of the admin channel is a list of fields.
-    co_return unpack_result(outcome->output).map([](const std::string& answer) { return pack({answer}); });
+    co_return unpack_result(outcome->output).transform([](const std::string& answer) { return pack({answer}); });
 }
 
 asio::awaitable<Result<void>> WorkerLauncher::update_privileges() {

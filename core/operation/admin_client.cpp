@@ -71,7 +71,7 @@ asio::awaitable<Result<node::Fields>> AdminClient::call(AdminRequest request, no
         co_return fail(ErrorCode::refused, "its admin key is missing, or differs from this host's",
                        node::admin_key_hint);
     last_message_ = *message;
-    co_return node::unpack_result(*reply).map(node::unpack);
+    co_return node::unpack_result(*reply).transform(node::unpack);
 }
 
 asio::awaitable<Result<void>> AdminClient::order_with(AdminRequest request, node::Fields arguments) {

@@ -45,7 +45,7 @@ class AdminClient {
 };
 
 // Adds the operation and its object to the cause.
-inline tl::unexpected<Error> failed_to(const std::string& operation, Error error) {
+inline std::unexpected<Error> failed_to(const std::string& operation, Error error) {
     error.what = "could not " + operation + ": " + error.what;
     return fail(std::move(error));
 }

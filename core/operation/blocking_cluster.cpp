@@ -53,7 +53,7 @@ Result<postgres::Table> BlockingCluster::query_as(const std::string& application
 }
 
 Result<void> BlockingCluster::open_session(const NodeName& node, std::string_view name) {
-    return query_as(std::string{name}, node, "SELECT 1").map([](const postgres::Table&) {});
+    return query_as(std::string{name}, node, "SELECT 1").transform([](const postgres::Table&) {});
 }
 
 void BlockingCluster::sleep(milliseconds duration) {

@@ -81,7 +81,7 @@ Result<OperationReport> Command::abandon(const HostRecord& record, LocalRequest 
         {}};
     return server::run_blocking_step(report, options_.progress, "release",
                                      "start the server as a standby, and release the agent", ask_worker)
-        .map([&] { return report; });
+        .transform([&] { return report; });
 }
 
 }  // namespace pgcm::operation

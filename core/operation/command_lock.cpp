@@ -21,7 +21,7 @@ bool has_server(const View& view, Reach reach) {
     return std::ranges::count(view.servers(), reach, &Observation::reach) > 0;
 }
 
-tl::unexpected<Error> held_by(const std::string& session) {
+std::unexpected<Error> held_by(const std::string& session) {
     return fail(ErrorCode::busy, "another command is in progress: " + session.substr(command_session.size()),
                 "retry when it has finished, or interrupt it");
 }

@@ -7,7 +7,7 @@ namespace pgcm::operation {
 Result<void> Coordinator::run() {
     for (;;) {
         const auto next = heed_requests();
-        if (next != Next::go_on) return next.map([](Next) {});
+        if (next != Next::go_on) return next.transform([](Next) {});
         conclude_after_last_step();
         if (!operation_.is_active()) return end();
         if (auto done = run_step(*operation_.current_step()); !done) return done;

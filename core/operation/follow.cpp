@@ -150,7 +150,7 @@ Result<PlannedOperation> cancel_operation(Cluster& cluster, bool dry_run, std::o
     const auto try_on_copy = [&](StoredOperation copy) { return cancel(copy); };
     const auto done =
         dry_run ? cluster.read_operation(*primary).and_then(try_on_copy) : cluster.change_operation(*primary, cancel);
-    return done.map([&] { return cancelled; });
+    return done.transform([&] { return cancelled; });
 }
 
 }  // namespace pgcm::operation

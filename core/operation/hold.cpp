@@ -23,8 +23,8 @@ std::string session_of(std::string_view prefix, const NodeName& node) {
 }
 
 Result<Coordinator::Next> HoldCoordinator::heed_requests() {
-    if (host_.is_asked_to_abandon() && may_abandon()) return host_.abandon().map([] { return Next::exit; });
-    return resume_hold(host_).map([] { return Next::go_on; });
+    if (host_.is_asked_to_abandon() && may_abandon()) return host_.abandon().transform([] { return Next::exit; });
+    return resume_hold(host_).transform([] { return Next::go_on; });
 }
 
 Result<void> HoldCoordinator::publish() {
@@ -124,7 +124,7 @@ void HoldCoordinator::offer_first_lease(Term term) {
 
 Result<void> HoldCoordinator::release() {
     const auto is_held = [this](const NodeName& node) { return !has_session(local(), agent_session(node)); };
-    return host_.release_agent().map([&] {
+    return host_.release_agent().transform([&] {
         cluster_.wait_until(
             hold_timeout, [&](const View&) { return has_acting_agent(local()) && participants_that(is_held).empty(); });
     });
@@ -151,7 +151,7 @@ Result<void> Participant::run() {
 }
 
 Result<void> Participant::hold() {
-    return host_.hold_agent().map([this] { show(postgres::held_session); });
+    return host_.hold_agent().transform([this] { show(postgres::held_session); });
 }
 
 void Participant::show(std::string_view prefix) {

@@ -43,7 +43,7 @@ Result<std::string> dispatch_order(const config::Config& config, const std::stri
                                    const std::vector<OrderHandler>& handlers) try {
     const auto order = read_json(text);
     for (const auto& handler : handlers)
-        if (order.contains(handler.key)) return handler.execute(config, order).map(json_text);
+        if (order.contains(handler.key)) return handler.execute(config, order).transform(json_text);
     return fail("the agent does not know the order", "install the same version on all hosts");
 } catch (const std::exception& error) {
     return fail(std::string{"could not parse the order: "} + error.what(), "install the same version on all hosts");

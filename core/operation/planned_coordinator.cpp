@@ -112,7 +112,7 @@ void PlannedCoordinator::decide_on_next_step() {
     } else if (!current_.has_begun() && now() > current_.not_before.value_or(now()) + longest_delay) {
         const auto error = fail("no agent could begin it within " + output::duration(longest_delay));
         step->end(error, now());
-        current_.fail_with(error.value());
+        current_.fail_with(error.error());
         cluster_.record_in_history(current_, *step);
     } else {
         step->before = state_before(*step);

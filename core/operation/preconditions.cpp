@@ -22,12 +22,12 @@ std::string told(const Reasons& reasons) {
     return text;
 }
 
-tl::unexpected<Error> many_primaries() {
+std::unexpected<Error> many_primaries() {
     return fail(ErrorCode::refused, "more than one node is primary (many_primaries)",
                 "run `pgcm status`, then `pgcm demote` on each extra primary");
 }
 
-tl::unexpected<Error> no_primary(const View& view, std::string hint) {
+std::unexpected<Error> no_primary(const View& view, std::string hint) {
     if (auto error = failed_login(view)) return fail(std::move(*error));
     // Neither new addresses nor a recovery help while an operation holds the agents.
     const auto unfinished = unfinished_operation(view);
@@ -110,7 +110,7 @@ Result<void> check_no_rebuild(const View& view) {
     return {};
 }
 
-tl::unexpected<Error> other_operation(const std::string& title, const std::string& by) {
+std::unexpected<Error> other_operation(const std::string& title, const std::string& by) {
     return fail(ErrorCode::busy, fmt::format("another operation is planned or in progress: {}, by {}", title, by),
                 "pgcm operation --wait; any but an upgrade or a restore can be cancelled with --cancel");
 }

@@ -11,9 +11,9 @@ std::string told(const Reason& reason);
 std::string told(const Reasons& reasons);
 
 // Refused, for a command that needs one primary.
-tl::unexpected<Error> many_primaries();
+std::unexpected<Error> many_primaries();
 // The same; reports a failed login if that may hide the primary.
-tl::unexpected<Error> no_primary(const View& view, std::string hint = "pgcm status");
+std::unexpected<Error> no_primary(const View& view, std::string hint = "pgcm status");
 // The error for the first node that rejects pgcm's login, if no primary was found.
 std::optional<Error> failed_login(const View& view);
 
@@ -32,6 +32,6 @@ Result<void> check_no_operation(const View& view);
 Result<void> check_no_switchover(const View& view);
 Result<void> check_no_rebuild(const View& view);
 
-tl::unexpected<Error> other_operation(const std::string& title, const std::string& by);
+std::unexpected<Error> other_operation(const std::string& title, const std::string& by);
 
 }  // namespace pgcm::operation

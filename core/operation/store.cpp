@@ -19,7 +19,7 @@ Result<void> write_operation(BlockingCluster& cluster, const NodeName& primary, 
         written = cluster.query(primary, sql);
     }
     if (written) (void)cluster.query(primary, postgres::notify_sql());
-    return written.map([](const postgres::Table&) {});
+    return written.transform([](const postgres::Table&) {});
 }
 
 }  // namespace

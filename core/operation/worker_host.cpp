@@ -105,7 +105,7 @@ bool WorkerHost::runs_in(const std::string& data_dir) {
 Result<void> WorkerHost::start(bool as_is) {
     if (is_running()) return {};
     const auto start = [&](server::LocalServer& server) { return server.start(as_is, config_.command_timeout); };
-    return node::on_server(config_, start).map([](int /*pid*/) {});
+    return node::on_server(config_, start).transform([](int /*pid*/) {});
 }
 
 Result<void> WorkerHost::stop_server(const config::Config& config, server::StopMode mode) {

@@ -33,7 +33,7 @@ Result<void> copy_durably(const std::string& from, const std::string& to) {
         auto error = refusal(entry.path, to_read);
         if (error) return fail(system_error("cannot copy", entry.path, error.value()));
         if (entry.facts.kind == FileKind::directory) return make_directory_unsynced(target, entry.facts.ownership.mode);
-        return transfer_file_unsynced(entry.path, target, FileTransfer::copy).map([&] {
+        return transfer_file_unsynced(entry.path, target, FileTransfer::copy).transform([&] {
             std::filesystem::last_write_time(target, std::filesystem::last_write_time(entry.path, error), error);
         });
     };

@@ -26,7 +26,7 @@ struct FileFacts {
     std::uint64_t size = 0;
 };
 enum class Links { followed, themselves };
-tl::expected<FileFacts, std::error_code> facts_of(const std::string& path, Links links = Links::followed);
+std::expected<FileFacts, std::error_code> facts_of(const std::string& path, Links links = Links::followed);
 std::string owner_name(const std::string& path);  // empty: not known
 
 // What a file is to be used for; to enter a directory is to run it.
@@ -53,7 +53,7 @@ Error system_error(const std::string& what, const std::string& path, int error);
 // All that can be read, but little more than `most` bytes. A pipe in the place of a file may never end, and is waited
 // for only where somebody has given it.
 enum class Pipe { awaited, passed_over };
-tl::expected<std::string, std::error_code> read_whole(const std::string& path, std::size_t most, Pipe pipe);
+std::expected<std::string, std::error_code> read_whole(const std::string& path, std::size_t most, Pipe pipe);
 
 // Empty: there is no such file. Error: anything else that keeps it from being read, or more than 16 MiB.
 Result<std::optional<std::string>> read_file(const std::string& path);

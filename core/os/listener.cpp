@@ -6,7 +6,7 @@
 
 namespace pgcm {
 
-tl::unexpected<Error> no_address(std::string_view address, std::string_view why) {
+std::unexpected<Error> no_address(std::string_view address, std::string_view why) {
     return fail(ErrorCode::usage, fmt::format("invalid listen address \"{}\": {}", address, why),
                 "use host:port, [IPv6 address]:port, or unix:/path");
 }

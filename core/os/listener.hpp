@@ -41,7 +41,7 @@ struct HostPort {
 };
 // Of "host:port" or "[IPv6]:port". Error: usage.
 Result<HostPort> host_and_port(std::string_view address);
-tl::unexpected<Error> no_address(std::string_view address, std::string_view why);
+std::unexpected<Error> no_address(std::string_view address, std::string_view why);
 
 // "host:port", "[IPv6]:port" or "unix:/absolute/path"; port 0 lets the system choose. A host name gives one listener
 // for each of its addresses that this host has; looking it up may block. A socket file that nobody listens on is

@@ -16,7 +16,7 @@ struct Failure {
     std::string message;
 };
 template <class T>
-using Answer = tl::expected<T, Failure>;
+using Answer = std::expected<T, Failure>;
 
 // "what: message (SQLSTATE)", for callers that deal in Error.
 Error to_error(const Failure& failure, std::string_view what);

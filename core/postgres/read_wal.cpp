@@ -22,12 +22,12 @@ asio::awaitable<Answer<std::string>> Session::read_wal(Timeline timeline, Lsn fr
                                                        milliseconds timeout) {
     // Before version 15 a walsender knows its timeline from this command alone.
     if (const auto identified = co_await query("IDENTIFY_SYSTEM", timeout); !identified)
-        co_return tl::unexpected(identified.error());
+        co_return std::unexpected(identified.error());
     const Line::Armed armed(line_, timeout);
     PGconn* const connection = connection_.get();
     const auto give_up = [&](Failure failure) {
         close();
-        return tl::unexpected(std::move(failure));
+        return std::unexpected(std::move(failure));
     };
     const Failure late{Reach::stalled, {}, "the server does not send the WAL"};
     const Failure lost{Reach::refused, {}, "the connection was lost"};

@@ -128,19 +128,19 @@ bool Session::waits_on(const Failure& failure, Delay delay) {
 
 asio::awaitable<Answer<void>> Session::send(const std::string& sql) {
     PGconn* const connection = connection_.get();
-    if (PQsendQuery(connection, sql.c_str()) == 0) co_return tl::unexpected(lost_session(connection));
+    if (PQsendQuery(connection, sql.c_str()) == 0) co_return std::unexpected(lost_session(connection));
     for (int left = PQflush(connection); left != 0; left = PQflush(connection)) {
-        if (left < 0) co_return tl::unexpected(lost_session(connection));
+        if (left < 0) co_return std::unexpected(lost_session(connection));
         if (co_await wait(asio::socket_base::wait_write) == Wait::expired) {
             close();  // half of a query is no use
-            co_return tl::unexpected(Failure{Reach::stalled, {}, "timeout while sending the query"});
+            co_return std::unexpected(Failure{Reach::stalled, {}, "timeout while sending the query"});
         }
     }
     co_return Answer<void>{};
 }
 
 asio::awaitable<Answer<std::vector<Table>>> Session::query(std::string sql, milliseconds timeout, Delay delay) {
-    if (!connected()) co_return tl::unexpected(Failure{Reach::unknown, {}, "not connected"});
+    if (!connected()) co_return std::unexpected(Failure{Reach::unknown, {}, "not connected"});
     const Line::Armed armed(line_, timeout);
     auto tables = co_await run(std::move(sql));
     const bool answered = tables || tables.error().reach == Reach::accepting;
@@ -164,8 +164,8 @@ asio::awaitable<Answer<std::shared_ptr<pg_result>>> Session::next_result() {
     PGconn* const connection = connection_.get();
     while (PQisBusy(connection) != 0) {
         if (co_await wait(asio::socket_base::wait_read) == Wait::expired)
-            co_return tl::unexpected(Failure{Reach::stalled, {}, "the server does not answer the query"});
-        if (PQconsumeInput(connection) == 0) co_return tl::unexpected(lost_session(connection));
+            co_return std::unexpected(Failure{Reach::stalled, {}, "the server does not answer the query"});
+        if (PQconsumeInput(connection) == 0) co_return std::unexpected(lost_session(connection));
     }
     co_return std::shared_ptr<pg_result>{PQgetResult(connection), &PQclear};
 }
@@ -174,16 +174,16 @@ asio::awaitable<Answer<std::vector<Table>>> Session::run(std::string sql) {
     PGconn* const connection = connection_.get();
     for (bool late = true; late;) {  // of the last call, which did not wait for its answer
         const auto old = co_await next_result();
-        if (!old) co_return tl::unexpected(old.error());
+        if (!old) co_return std::unexpected(old.error());
         late = *old != nullptr && PQstatus(connection) == CONNECTION_OK;
     }
-    if (auto sent = co_await send(sql); !sent) co_return tl::unexpected(sent.error());
+    if (auto sent = co_await send(sql); !sent) co_return std::unexpected(sent.error());
 
     std::vector<Table> tables;
     std::optional<Failure> refused;
     for (;;) {
         const auto next = co_await next_result();
-        if (!next) co_return tl::unexpected(next.error());
+        if (!next) co_return std::unexpected(next.error());
         const auto* result = next->get();
         if (result == nullptr) break;
         const auto status = PQresultStatus(result);
@@ -197,10 +197,10 @@ asio::awaitable<Answer<std::vector<Table>>> Session::run(std::string sql) {
         if (PQstatus(connection) != CONNECTION_OK) {
             auto failure = refused.value_or(lost_session(connection));
             failure.reach = Reach::refused;
-            co_return tl::unexpected(std::move(failure));
+            co_return std::unexpected(std::move(failure));
         }
     }
-    if (refused) co_return tl::unexpected(*refused);
+    if (refused) co_return std::unexpected(*refused);
     co_return tables;
 }
 

@@ -83,7 +83,7 @@ asio::awaitable<Answer<std::vector<Conninfo>>> split_by_address(Resolver& resolv
             if (conninfo.get("port")) target.set("port", std::to_string(port));
         }
     }
-    if (targets.empty()) co_return tl::unexpected(unresolved);
+    if (targets.empty()) co_return std::unexpected(unresolved);
     co_return targets;
 }
 
@@ -163,7 +163,7 @@ asio::awaitable<Answer<void>> Session::try_addresses(Conninfo conninfo, millisec
     // pgcm must reach a node in either role. The option may come from a service file.
     if (conninfo.addresses().size() == 1) conninfo.set("target_session_attrs", "any");
     const auto targets = co_await split_by_address(resolver_, std::move(conninfo), timeout);
-    if (!targets) co_return tl::unexpected(targets.error());
+    if (!targets) co_return std::unexpected(targets.error());
 
     std::vector<Failure> failures;
     for (const auto& target : *targets) {
@@ -186,7 +186,7 @@ asio::awaitable<Answer<void>> Session::try_addresses(Conninfo conninfo, millisec
         if (login || login.error().reach == Reach::stalled) co_return login;
         failures.push_back(login.error());
     }
-    co_return tl::unexpected(std::ranges::max(failures, {}, precedence_of));
+    co_return std::unexpected(std::ranges::max(failures, {}, precedence_of));
 }
 
 asio::awaitable<Answer<void>> Session::try_address(std::string conninfo, milliseconds tcp_timeout,
@@ -194,19 +194,19 @@ asio::awaitable<Answer<void>> Session::try_address(std::string conninfo, millise
     const TimeBudget budget{timeout};
     close();
     connection_.reset(PQconnectStart(conninfo.c_str()));
-    if (!connection_) co_return tl::unexpected(Failure{Reach::unknown, {}, "out of memory"});
+    if (!connection_) co_return std::unexpected(Failure{Reach::unknown, {}, "out of memory"});
     handshake_ = PGRES_POLLING_WRITING;
     PQsetErrorVerbosity(connection_.get(), PQERRORS_VERBOSE);
     PQsetNoticeProcessor(
         connection_.get(), [](void*, const char*) {}, nullptr);
-    if (PQstatus(connection_.get()) == CONNECTION_BAD) co_return tl::unexpected(failed_login(connection_.get()));
+    if (PQstatus(connection_.get()) == CONNECTION_BAD) co_return std::unexpected(failed_login(connection_.get()));
 
     line_->round_trip = 0ms;
     if (PQstatus(connection_.get()) == CONNECTION_STARTED && adopt_socket()) {
         const auto began = SystemClock{}.now();
         const Line::Armed connecting(line_, tcp_timeout);
         if (co_await wait(asio::socket_base::wait_write) == Wait::expired)
-            co_return tl::unexpected(Failure{Reach::silent, {}, "no answer to the connection attempt"});
+            co_return std::unexpected(Failure{Reach::silent, {}, "no answer to the connection attempt"});
         line_->round_trip = std::min(to_ms(SystemClock{}.now() - began), longest_round_trip);
         handshake_ = PQconnectPoll(connection_.get());
     }
@@ -217,18 +217,18 @@ asio::awaitable<Answer<void>> Session::try_address(std::string conninfo, millise
 asio::awaitable<Answer<void>> Session::handshake() {
     PGconn* const connection = connection_.get();
     for (; handshake_ != PGRES_POLLING_OK; handshake_ = PQconnectPoll(connection)) {
-        if (handshake_ == PGRES_POLLING_FAILED) co_return tl::unexpected(failed_login(connection));
+        if (handshake_ == PGRES_POLLING_FAILED) co_return std::unexpected(failed_login(connection));
         const bool connecting = PQstatus(connection) == CONNECTION_STARTED;
-        if (!adopt_socket()) co_return tl::unexpected(Failure{Reach::unknown, {}, "could not watch the socket"});
+        if (!adopt_socket()) co_return std::unexpected(Failure{Reach::unknown, {}, "could not watch the socket"});
         using Socket = asio::socket_base;
         const auto waited = co_await wait(handshake_ == PGRES_POLLING_READING ? Socket::wait_read : Socket::wait_write);
         if (waited == Wait::expired)
-            co_return tl::unexpected(connecting
-                                         ? Failure{Reach::silent, {}, "no answer to the connection attempt"}
-                                         : Failure{Reach::stalled, {}, "connected, but the server does not answer"});
+            co_return std::unexpected(connecting
+                                          ? Failure{Reach::silent, {}, "no answer to the connection attempt"}
+                                          : Failure{Reach::stalled, {}, "connected, but the server does not answer"});
     }
     if (!adopt_socket() || PQsetnonblocking(connection, 1) != 0)
-        co_return tl::unexpected(Failure{Reach::unknown, {}, "could not watch the socket"});
+        co_return std::unexpected(Failure{Reach::unknown, {}, "could not watch the socket"});
     co_return Answer<void>{};
 }
 
@@ -242,10 +242,10 @@ asio::awaitable<Answer<void>> Session::meet_server(bool replication) {
     Answer<std::vector<Table>> tables;
     for (const auto& query : queries) {
         tables = co_await run(query);
-        if (!tables) co_return tl::unexpected(tables.error());
+        if (!tables) co_return std::unexpected(tables.error());
     }
     if (!tables->empty() && tables->back().single() == std::to_string(reported_pid)) co_return Answer<void>{};
-    co_return tl::unexpected(
+    co_return std::unexpected(
         Failure{Reach::rejecting,
                 {},
                 "a connection pooler such as PgBouncer answers in front of this server, and pgcm's "

@@ -34,14 +34,14 @@ ServerConnection::ServerConnection(asio::any_io_executor executor, const Site& s
 asio::awaitable<Answer<Table>> ServerConnection::ask(std::string sql, milliseconds timeout) {
     if (!session_.connected()) {
         const auto opened = co_await log_in(session_, conninfo_, std::min<milliseconds>(timeout_, 10s));
-        if (!opened) co_return tl::unexpected(opened.error());
+        if (!opened) co_return std::unexpected(opened.error());
         version_ = session_.server_version();
         // Marks and requests are written also where clients are kept from writing.
         const auto writes = co_await session_.query("SET default_transaction_read_only = off", timeout);
-        if (!writes) co_return tl::unexpected(writes.error());
+        if (!writes) co_return std::unexpected(writes.error());
     }
     auto tables = co_await session_.query(std::move(sql), timeout);
-    if (!tables) co_return tl::unexpected(tables.error());
+    if (!tables) co_return std::unexpected(tables.error());
     co_return tables->empty() ? Table{} : std::move(tables->front());
 }
 

@@ -66,7 +66,7 @@ END $$)",
 
 asio::awaitable<Result<bool>> does_commit_wait(ServerConnection& primary) {
     const auto seen = co_await test_commit(primary);
-    co_return seen.map([](TestCommit commit) { return commit == TestCommit::waits; });
+    co_return seen.transform([](TestCommit commit) { return commit == TestCommit::waits; });
 }
 
 asio::awaitable<Result<void>> verify_commits_alone(Site& site) {

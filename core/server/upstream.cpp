@@ -94,7 +94,7 @@ asio::awaitable<postgres::Answer<std::string>> read_local_wal(Site& site, WalEnd
     if (wal && !wal->empty()) co_return *wal;
     postgres::Failure failure;
     failure.message = wal ? "pg_wal does not have it" : wal.error().what;
-    co_return tl::unexpected(failure);
+    co_return std::unexpected(failure);
 }
 
 }  // namespace
@@ -112,7 +112,7 @@ asio::awaitable<postgres::Answer<std::string>> read_wal(Site& site, const Connin
                                                         Lsn from) {
     postgres::Session session{co_await asio::this_coro::executor, site.resolver};
     const auto opened = co_await session.connect(for_replication(server), site.command_timeout);
-    if (!opened) co_return tl::unexpected(opened.error());
+    if (!opened) co_return std::unexpected(opened.error());
     co_return co_await session.read_wal(end.timeline, from, end.lsn.value - from.value, site.command_timeout);
 }
 

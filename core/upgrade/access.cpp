@@ -20,7 +20,7 @@ Result<void> open_to_group(const std::string& path, const Ownership& place, Acce
         const auto mode = is_file(entry) ? group_file_mode : group_directory_mode | (place.mode & inherits_group);
         const Ownership wanted{.group = place.group, .mode = mode};
         return sync == AccessSync::each_file ? set_access(entry.path, wanted)
-                                             : set_access_unsynced(entry.path, wanted).map([](bool) {});
+                                             : set_access_unsynced(entry.path, wanted).transform([](bool) {});
     };
     return walk_tree(path, {.visit = open});
 }

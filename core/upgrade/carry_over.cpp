@@ -252,7 +252,7 @@ Result<std::vector<std::string>> carry_over_configuration(const Copy& from, cons
     for (const auto& [name, value] : settings)
         if (std::ranges::count(*dropped, name) > 0)
             return fail(ErrorCode::refused, fmt::format("--set: PostgreSQL {} has no parameter {}", to.version, name));
-    return carry_over.keep_build_defaults().map([&] { return *dropped; });
+    return carry_over.keep_build_defaults().transform([&] { return *dropped; });
 }
 
 std::vector<std::string> carry_over_warnings(const Copy& from, const Copy& to) {

@@ -89,7 +89,7 @@ asio::awaitable<Result<std::string>> stop_and_watch(server::Site& site, server::
     auto shutdown = site.server.stop(server::StopMode::clean, site.command_timeout);
     auto watchdog = watch_consumers(site, std::move(consumers), std::move(owing), stalled);
     const auto stopped = co_await (std::move(shutdown) || std::move(watchdog));
-    co_return std::get<0>(stopped).map([&] { return server::describe_consumers(stalled); });
+    co_return std::get<0>(stopped).transform([&] { return server::describe_consumers(stalled); });
 }
 
 }  // namespace

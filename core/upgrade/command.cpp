@@ -283,7 +283,7 @@ class UpgradeCommand : operation::Command {
         auto ended = operation::follow_operation(cluster_, record->operation.id, {options_.progress, upgrade_patience});
         if (ended && ended->state == operation::OperationState::done)
             return fail("the upgrade was complete before the rollback began", "pgcm upgrade --rollback");
-        return ended.map([&](PlannedOperation returned) {
+        return ended.transform([&](PlannedOperation returned) {
             returned.title = operation.title;
             return returned;
         });

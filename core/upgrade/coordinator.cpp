@@ -41,17 +41,17 @@ Detail UpgradeCoordinator::execute(const operation::PlannedStep& step) {
     const auto published = publish();
     switch (step.kind) {
         case Kind::prepare: return prepare();
-        case Kind::hold: return published.and_then([this] { return hold_standbys(); }).map(no_detail);
+        case Kind::hold: return published.and_then([this] { return hold_standbys(); }).transform(no_detail);
         case Kind::stop:
             if (!record_.is_committed)
                 if (const auto committed = published.and_then([this] { return commit(); }); !committed)
                     return fail(committed.error());
-            return (goes_forward() ? shut_down_cleanly() : host_.stop()).map(no_detail);
-        case Kind::pg_upgrade: return upgrade_data().map(no_detail);
-        case Kind::start: return start().map(no_detail);
+            return (goes_forward() ? shut_down_cleanly() : host_.stop()).transform(no_detail);
+        case Kind::pg_upgrade: return upgrade_data().transform(no_detail);
+        case Kind::start: return start().transform(no_detail);
         case Kind::serve: return keep_serving().and_then([this] { return serve(); });
         case Kind::standbys: return report_standbys();
-        case Kind::release: return release_agents().map(no_detail);
+        case Kind::release: return release_agents().transform(no_detail);
         case Kind::analyze: return analyze();
         case Kind::remove_copy: return remove_copy(step.node);
         default: return fail(fmt::format("the step {} does not belong to an upgrade", name_of(step.kind)));
@@ -132,7 +132,7 @@ Result<bool> UpgradeCoordinator::serve_until(milliseconds timeout, const std::fu
         serving = is_interrupted() ? fail(ErrorCode::interrupted, "interrupted by the operator") : keep_serving();
         return !serving || condition();
     });
-    return serving.map([&] { return holds; });
+    return serving.transform([&] { return holds; });
 }
 
 const Observation& UpgradeCoordinator::present_primary() const {
@@ -141,7 +141,7 @@ const Observation& UpgradeCoordinator::present_primary() const {
 
 Result<void> UpgradeCoordinator::await_commits() {
     const auto commits = serve_until(standbys_timeout, [this] { return failover::can_commit(present_primary()); });
-    if (commits != false) return commits.map([](bool) {});
+    if (commits != false) return commits.transform([](bool) {});
     return fail("commits still wait for a synchronous standby", "on the standbys: pgcm history");
 }
 
@@ -174,7 +174,7 @@ Result<void> UpgradeCoordinator::release_agents() {
         if (auto saved = save(); !saved) return saved;
     }
     PGCM_ASSERT(!is_holding());
-    return release().map([this] { remove_seed(); });
+    return release().transform([this] { remove_seed(); });
 }
 
 }  // namespace pgcm::upgrade

@@ -40,7 +40,7 @@ class CoordinatorTasks final : public PrimaryTasks {
         if (const auto damage = server::structural_damage(record_.old_copy.paths.data_dir); !damage.empty())
             return fail("the server would not start again: " + damage, "see `pgcm status`");
         // After a power loss, the first run of pg_upgrade uses this directory as it is.
-        return sync_data_directory(record_.new_copy).map([&] { return *created; });
+        return sync_data_directory(record_.new_copy).transform([&] { return *created; });
     }
 
     Detail create_new_copy() {
@@ -48,7 +48,7 @@ class CoordinatorTasks final : public PrimaryTasks {
         return copies_.remove(record_.new_copy)
             .and_then([&] { return run_initdb(record_.old_copy, record_.new_copy, survey); })
             .and_then([&] { return carry_over_configuration(record_.old_copy, record_.new_copy, record_.settings); })
-            .map([this](const std::vector<std::string>& dropped) {
+            .transform([this](const std::vector<std::string>& dropped) {
                 return record_.new_copy.paths.data_dir +
                        (dropped.empty() ? "" : fmt::format("; without the settings {}", fmt::join(dropped, ", ")));
             });
@@ -192,7 +192,7 @@ class CoordinatorTasks final : public PrimaryTasks {
         if (node != record_.coordinator)
             return operation::OrderClient{servers_}
                 .send(node, Order::remove_copy)
-                .map([](const nlohmann::json& answer) { return answer.get<std::string>(); });
+                .transform([](const nlohmann::json& answer) { return answer.get<std::string>(); });
         return copies_.remove_unused_copy();
     }
 

@@ -55,7 +55,7 @@ Result<Paths> remove_or_empty(const std::string& directory, const Paths& in_use)
     const bool must_stay = is_mount_point(directory) || refusal(parent_of(directory), to_write);
     auto kept = must_stay ? empty_directory(directory, in_use) : remove_unused(directory, in_use);
     if (!kept) return kept;
-    return sync_directory(existing_parent(directory)).map([&] { return *kept; });
+    return sync_directory(existing_parent(directory)).transform([&] { return *kept; });
 }
 
 // On the file systems of that copy's data directory and tablespaces.
@@ -232,7 +232,7 @@ Result<std::string> UpgradeHost::remove_unused_copy() const {
     // The file may have been edited to name a third directory, or the same one by another path.
     if (runs_in(unused().paths.data_dir))
         return fail(ErrorCode::refused, "a server runs in " + unused().paths.data_dir, "stop it, or correct pgcm.toml");
-    return remove_files_of(unused()).map([this](const Paths& kept) {
+    return remove_files_of(unused()).transform([this](const Paths& kept) {
         if (kept.empty()) return unused().paths.data_dir;
         const bool keeps_wal = has_unarchived_wal(unused());
         return fmt::format("{}, except {}: {}in use, mounted or not part of it, so do not delete that directory{}",
@@ -246,7 +246,7 @@ bool UpgradeHost::has_unarchived_wal(const Copy& copy) const {
 }
 
 Result<void> UpgradeHost::remove(const Copy& copy) const {
-    return remove_files_of(copy).map([](const Paths&) {});
+    return remove_files_of(copy).transform([](const Paths&) {});
 }
 
 Result<Paths> UpgradeHost::remove_files_of(const Copy& copy) const {

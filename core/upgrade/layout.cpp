@@ -62,7 +62,7 @@ std::string path_for_version(const std::string& path, int old_version, int new_v
 
 Result<Copy> present_copy(const config::Config& config) {
     auto paths = config::ServerPaths::of(config.server);
-    return server::major_version(paths.data_dir).map([&](int version) { return Copy{version, paths}; });
+    return server::major_version(paths.data_dir).transform([&](int version) { return Copy{version, paths}; });
 }
 
 Result<Copy> new_copy_of(const Copy& old_copy, const Target& target) {

@@ -71,7 +71,7 @@ class NodeChecker {
     Result<void> find_copies() {
         return present_copy(config_)
             .and_then([this](const Copy& copy) { return new_copy_of(old_ = copy, target_); })
-            .map([this](const Copy& copy) {
+            .transform([this](const Copy& copy) {
                 new_ = copy;
                 check_.bin_dir = copy.paths.bin_dir;
                 check_.data_dir = copy.paths.data_dir;
@@ -153,7 +153,7 @@ class NodeChecker {
 
         const auto needed = check_.method == FileTransfer::copy ? for_copy : needed_space(false);
         check_.needed_bytes = needed.value_or(0);
-        note(needed.map([](std::uint64_t) {}));
+        note(needed.transform([](std::uint64_t) {}));
     }
 
     Result<void> check_running_server() {
@@ -226,7 +226,7 @@ SELECT name, setting FROM pg_settings WHERE setting NOT IN ('', '(disabled)', 't
     Result<void> measure_disk(const std::string& path) {
         const std::string sample(std::size_t{32} << 20U, 'x');
         const auto began = clock_.now();
-        return write_file(path, sample).map([&] {
+        return write_file(path, sample).transform([&] {
             const auto took = std::max(to_ms(clock_.now() - began), 1ms);
             check_.write_bytes_per_second = sample.size() * 1000 / static_cast<std::uint64_t>(took.count());
         });

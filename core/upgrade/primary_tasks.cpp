@@ -49,7 +49,7 @@ Result<void> PrimaryTasks::promote() {
     const auto promoted =
         servers_.run(server::promote(site, {node.peer_slots(true), {}, node::promotion_id(), record_.term}));
     cluster_.probe();
-    return promoted.map([](const OperationReport&) {});
+    return promoted.transform([](const OperationReport&) {});
 }
 
 Result<void> PrimaryTasks::adapt_catalog() {
@@ -73,7 +73,7 @@ Result<void> PrimaryTasks::adapt_catalog() {
     if (const auto members = config::kept_members(config.state_dir, config.cluster);
         members && members->edition > local().members)
         sql += ";" + postgres::keep_setting(postgres::members_setting, config::setting_text(*members));
-    return servers_.query(local().node, sql).map([](const postgres::Table&) {});
+    return servers_.query(local().node, sql).transform([](const postgres::Table&) {});
 }
 
 Result<void> PrimaryTasks::start_new_copy() {
@@ -107,7 +107,7 @@ Result<void> PrimaryTasks::select_copy() {
         if (auto set = server::set_parameters(paths.data_dir, {{"synchronous_standby_names", ""}}); !set) return set;
     auto selected = copies_.select(target()).and_then([this] { return copies_.kill(copies_.unused()); });
     if (!selected || !is_first_start()) return selected;
-    return server::read_control_data(paths.bin_dir, paths.data_dir).map([this](const auto& control) {
+    return server::read_control_data(paths.bin_dir, paths.data_dir).transform([this](const auto& control) {
         first_checkpoint_ = control.checkpoint;
     });
 }

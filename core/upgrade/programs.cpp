@@ -104,7 +104,7 @@ Result<std::string> configured_value(const Copy& copy, const std::string& name) 
     auto invocation =
         server::installed_program(copy.paths.bin_dir, "postgres", {"-C", name, "-D", copy.paths.data_dir});
     if (!copy.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + copy.paths.config_file);
-    return output_of(invocation).map([](const std::string& text) { return boost::trim_copy(text); });
+    return output_of(invocation).transform([](const std::string& text) { return boost::trim_copy(text); });
 }
 
 std::string without_event_triggers(const Copy& copy) {
@@ -182,7 +182,7 @@ Result<std::vector<std::string>> check_pg_upgrade(const Copy& from, const Copy& 
         // Without --retain, it deletes the lists that its warnings refer to.
         const std::vector<std::string> arguments{"--check", "--retain", "--username=" + superuser,
                                                  "--old-port=" + server.port};
-        return pg_upgrade(from, to, work_dir, arguments, server::small_server_options).map(pg_upgrade_warnings);
+        return pg_upgrade(from, to, work_dir, arguments, server::small_server_options).transform(pg_upgrade_warnings);
     });
 }
 

@@ -31,7 +31,7 @@ SELECT lower(name), concat(boot_val, ' ' || unit) FROM pg_settings
  WHERE context <> 'internal' AND category <> 'Developer Options' AND name <> 'krb_server_keyfile')";
 
 Result<ValuesByName> values_by_name(const HostServer& server, std::string_view sql) {
-    return node::query_as_superuser(server, std::string{sql}).map([](const postgres::Table& table) {
+    return node::query_as_superuser(server, std::string{sql}).transform([](const postgres::Table& table) {
         ValuesByName values;
         for (const auto& row : table.rows) values[row.at(0).value_or("")] = row.at(1).value_or("");
         return values;
@@ -94,7 +94,7 @@ class Rehearser {
     Result<void> create_copy() {
         return run_initdb(given_.old_copy, copy_, given_.survey)
             .and_then([this] { return carry_over_configuration(given_.old_copy, copy_, given_.target.settings); })
-            .map([this](const std::vector<std::string>& dropped) {
+            .transform([this](const std::vector<std::string>& dropped) {
                 check_.dropped_settings = dropped;
                 std::ranges::copy(carry_over_warnings(given_.old_copy, copy_), std::back_inserter(check_.warnings));
             });

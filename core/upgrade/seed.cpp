@@ -285,7 +285,7 @@ Result<std::string> fill_from_seed(const Seed& seed, const ReadRemote& read, con
             return fail(done.error());
     }
     // This may take long, and the primary removes its seed when a majority of the voters is back.
-    return transfer_relations(seed, from, to, method).map([&] { return control; });
+    return transfer_relations(seed, from, to, method).transform([&] { return control; });
 }
 
 }  // namespace pgcm::upgrade

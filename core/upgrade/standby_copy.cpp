@@ -64,7 +64,7 @@ class SeededCopy {
         server::ServerConnection primary{cluster_.executor(), cluster_.resolver(),
                                          config.reach(*config.find(record_.coordinator)), record_.coordinator.str(),
                                          config.command_timeout};
-        return cluster_.run(server::provide_slot(primary, slot)).map([](const std::string&) {});
+        return cluster_.run(server::provide_slot(primary, slot)).transform([](const std::string&) {});
     }
 
     Result<std::string> read_file(const std::string& path, std::uint64_t offset, std::size_t bytes) {
@@ -112,11 +112,11 @@ Result<bool> create_standby_copy(UpgradeHost& host) {
     step.begin(clock.wall());
     auto seeded = SeededCopy{host}.create();
     if (!seeded) seeded.error().what += "; cloning the primary instead";
-    step.end(seeded.map([] { return std::string{}; }), clock.wall());
+    step.end(seeded.transform([] { return std::string{}; }), clock.wall());
     host.cluster().record_in_history(host.record().operation, step);
 
     if (seeded) return true;
-    return create_empty_copy(host).map([] { return false; });
+    return create_empty_copy(host).transform([] { return false; });
 }
 
 Result<void> attach_standby_copy(UpgradeHost& host) {

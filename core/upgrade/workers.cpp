@@ -24,17 +24,17 @@ class OrderHandler {
             case Order::survey:
                 return present_copy(config_)
                     .and_then([this](const Copy& copy) { return survey_primary(copy, target().version); })
-                    .map([](const Survey& survey) { return json(survey); });
+                    .transform([](const Survey& survey) { return json(survey); });
             case Order::check:
                 return json(check_node(config_, target(), order_.at("survey").get<Survey>(), order_.at("primary"),
                                        order_.value("chooses_methods", false)));
             case Order::state: return state();
             case Order::writes:
-                return present_copy(config_).and_then(describe_writes).map([](const std::string& text) {
+                return present_copy(config_).and_then(describe_writes).transform([](const std::string& text) {
                     return json(text);
                 });
             case Order::begin:
-            case Order::hold: return begin().map([] { return json(); });
+            case Order::hold: return begin().transform([] { return json(); });
             case Order::remove_copy: break;
         }
         return remove_copy();
@@ -110,7 +110,7 @@ class OrderHandler {
         if (!record_) return json("it has one copy");
         if (const auto idle = operation::check_no_worker(config_.state_dir); !idle) return fail(idle.error());
         return UpgradeHost{config_, *record_}.remove_unused_copy().and_then([this](const std::string& detail) {
-            return remove_record(config_.state_dir).map([&] { return json(detail); });
+            return remove_record(config_.state_dir).transform([&] { return json(detail); });
         });
     }
 

@@ -14,7 +14,6 @@ LIBRARIES = {
     "fmt": ("fmt", "libfmt-dev"),
     "nlohmann_json": ("nlohmann-json", "nlohmann-json3-dev"),
     "spdlog": ("spdlog", "libspdlog-dev"),
-    "tl-expected": ("tl-expected", "libexpected-dev"),
     "toml++": ("toml++", "libtomlplusplus-dev"),
     "YAML": ("yaml-cpp", "libyaml-cpp-dev"),
 }

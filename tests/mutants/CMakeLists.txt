@@ -46,7 +46,7 @@ file(GLOB rule_tests CONFIGURE_DEPENDS ${tests}/unit/model/*.cpp ${tests}/storie
 add_executable(mutants EXCLUDE_FROM_ALL mutants_test.cpp ${rule_tests} ${http_tests} worlds_test.cpp
     ${copies} ${unchanged} ${page_files} $<TARGET_OBJECTS:unit_failover>) # these are short, and slow to compile
 target_compile_options(mutants PRIVATE -O1)
-target_precompile_headers(mutants PRIVATE <gtest/gtest.h> <fmt/format.h> <nlohmann/json.hpp> <tl/expected.hpp> <chrono>)
+target_precompile_headers(mutants PRIVATE <gtest/gtest.h> <fmt/format.h> <nlohmann/json.hpp> <expected> <chrono>)
 add_dependencies(tests_mutants mutants)
 target_include_directories(mutants PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tests/sim)
 target_link_libraries(mutants PRIVATE sim_worlds pgcm_failover pgcm_output pgcm_http pgcm_options pgcm_source_folder GTest::gtest)

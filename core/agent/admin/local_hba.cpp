@@ -53,7 +53,7 @@ Result<std::string> write_cluster_hba(const std::string& file, const node::Clust
 // Returns an empty text if there was nothing to restore.
 Result<std::string> restore_cluster_hba(const std::string& undo_path) {
     if (!exists(undo_path).value_or(false)) return "";
-    const auto saved = read_hba_text(undo_path).map(node::unpack);
+    const auto saved = read_hba_text(undo_path).transform(node::unpack);
     if (!saved) return fail(saved.error());
     if (saved->size() != 3) return fail("could not parse " + undo_path, "delete that file");
     return write_cluster_hba(saved->at(0), {node::parse_version(saved->at(1)), saved->at(2)});
@@ -67,7 +67,7 @@ asio::awaitable<Result<node::ClusterHba>> LocalHba::read() {
     file_ = setting->single().value_or("");
 
     const auto read_block = [file = file_] {
-        return read_hba_text(file).and_then(node::find_cluster_hba).map([](const node::ClusterHbaPlace& place) {
+        return read_hba_text(file).and_then(node::find_cluster_hba).transform([](const node::ClusterHbaPlace& place) {
             return node::pack({std::to_string(place.block.version), place.block.entries});
         });
     };
@@ -138,7 +138,7 @@ LocalHba::Task LocalHba::roll_back() {
 }
 
 LocalHba::Task LocalHba::discard_undo() {
-    const auto discard = [undo = undo_path()] { return remove_file(undo).map([] { return std::string{}; }); };
+    const auto discard = [undo = undo_path()] { return remove_file(undo).transform([] { return std::string{}; }); };
     const auto discarded = co_await node::call_in_child(config_.server.run_as, discard);
     if (!discarded) co_return fail(discarded.error());
     may_have_undo_ = false;

@@ -100,14 +100,14 @@ asio::awaitable<Result<void>> SecretKeeper::prepare() {
 // --- the files
 
 asio::awaitable<Result<node::LocalSecrets>> SecretKeeper::read_files() {
-    const auto read = [files = node::SecretFiles{config_}] { return files.read().map(node::pack_secrets); };
+    const auto read = [files = node::SecretFiles{config_}] { return files.read().transform(node::pack_secrets); };
     const auto packed = co_await node::call_in_child(config_.server.run_as, read);
-    co_return packed.map(node::unpack_secrets);
+    co_return packed.transform(node::unpack_secrets);
 }
 
 asio::awaitable<Result<void>> SecretKeeper::change_files(std::function<Result<void>(const node::SecretFiles&)> change) {
     const auto call = [change, files = node::SecretFiles{config_}] {
-        return change(files).map([] { return std::string{}; });
+        return change(files).transform([] { return std::string{}; });
     };
     const auto changed = co_await node::call_in_child(config_.server.run_as, call);
     if (!changed) co_return fail(changed.error());

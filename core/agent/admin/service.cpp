@@ -122,7 +122,7 @@ asio::awaitable<void> AdminService::answer(std::string encrypted) {
     const auto request = node::decrypt(node::request_purpose(*config_.local, last_message_), key_, encrypted);
     if (key_.empty() || !request) {
         warn("authenticate a command",
-             fail("its key does not match " + node::admin_key_path(config_.state_dir)).value());
+             fail("its key does not match " + node::admin_key_path(config_.state_dir)).error());
         channel_.send("");
         co_return;
     }
@@ -183,7 +183,7 @@ asio::awaitable<Result<std::string>> AdminService::execute(node::Fields request)
         case Request::upgrade: co_return co_await workers_->run_upgrade_order(request[0]);
         case Request::rotation_follow: {
             const auto stragglers = co_await secrets_.follow();
-            co_return stragglers.map(node::pack);
+            co_return stragglers.transform(node::pack);
         }
         case Request::hello:
             log_.say(node::Level::info, "admin", "accepted the admin key of a command", {{"by", request[0]}});
@@ -270,7 +270,8 @@ asio::awaitable<void> AdminService::catch_up() {
 asio::awaitable<Result<void>> AdminService::apply_deferred_settings() {
     const auto path = config_.state_dir + "/settings.version";
     const auto read_version = [path] {
-        return pgcm::read_file(path).map([](const std::optional<std::string>& text) { return text.value_or(""); });
+        return pgcm::read_file(path).transform(
+            [](const std::optional<std::string>& text) { return text.value_or(""); });
     };
     const auto applied = co_await node::call_in_child(config_.server.run_as, read_version);
     if (!applied) co_return fail(applied.error());
@@ -293,7 +294,7 @@ asio::awaitable<Result<void>> AdminService::apply_deferred_settings() {
     if (!all_set) co_return all_set;
 
     const auto write_version = [path, version = missed->single().value_or("")] {
-        return write_file(path, version + "\n").map([] { return std::string{}; });
+        return write_file(path, version + "\n").transform([] { return std::string{}; });
     };
     const auto written = co_await node::call_in_child(config_.server.run_as, write_version);
     if (!written) co_return fail(written.error());

@@ -103,7 +103,7 @@ Result<void> VirtualIpKeeper::apply(const AddressClaim& claim, bool& is_assigned
     const auto present = std::ranges::find(*assigned, address_, &InterfaceAddress::address);
     is_assigned = present != assigned->end();
     if (claim.kind == release && is_assigned)
-        return release_address(address_, present->interface).map([&] { is_assigned = false; });
+        return release_address(address_, present->interface).transform([&] { is_assigned = false; });
 
     const auto now = clock_.now();
     const bool is_wanted = claim.kind == assign || (claim.kind == extend && is_assigned);

@@ -62,7 +62,7 @@ Result<void> check_poolers(operation::BlockingCluster& cluster) {
 
 // The preconditions of `pgcm switchover`.
 Result<void> check_switchover(const operation::BlockingCluster& cluster, const std::optional<NodeName>& to) {
-    return switch_over(cluster.config(), {.to = to, .dry_run = true}).map([](const CommandResult&) {});
+    return switch_over(cluster.config(), {.to = to, .dry_run = true}).transform([](const CommandResult&) {});
 }
 
 operation::PlannedStep switchover_step(operation::BlockingCluster& cluster, const NodeName& from,

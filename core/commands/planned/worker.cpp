@@ -140,7 +140,7 @@ class PlannedTasks final : public operation::PlannedCoordinator {
             if (done) done = servers_.run(wait_for_replication(config(), before));
             if (done) done = wait_until_back(step.node);
         }
-        return done.map(operation::no_detail);
+        return done.transform(operation::no_detail);
     }
 
     Detail switch_over_from(const operation::PlannedStep& step, const NodeName& primary) {
@@ -173,7 +173,7 @@ class PlannedTasks final : public operation::PlannedCoordinator {
 
     Detail begin_maintenance(const operation::PlannedStep& step) {
         const auto done = change_members(config(), {.alters = {{step.node, {"maintenance=" + step.argument}}}});
-        return done.map(
+        return done.transform(
             [&](const CommandResult&) { return "end it with: pgcm resume " + shell_quoted(step.node.str()); });
     }
 
@@ -194,7 +194,7 @@ class PlannedTasks final : public operation::PlannedCoordinator {
             const auto stored = config::kept_members(config().state_dir, config().cluster);
             return stored && stored->edition >= view.local_node()->members;
         });
-        return done.map([](const CommandResult&) { return std::string{}; });
+        return done.transform([](const CommandResult&) { return std::string{}; });
     }
 
     Detail verify_site(const std::string& site) {
@@ -222,7 +222,7 @@ Result<void> settle_membership(const config::Config& config) {
     operation::CommandLock lock{config, "interrupted change", {}};
     if (auto locked = lock.acquire(); !locked) return locked;
     const MembersRequest unchanged{.alters = MembersRequest::Alteration{*config.local, {}}};
-    return change_members(config, unchanged).map([](const CommandResult&) {});
+    return change_members(config, unchanged).transform([](const CommandResult&) {});
 }
 
 }  // namespace

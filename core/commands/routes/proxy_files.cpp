@@ -36,7 +36,7 @@ class UnitFiles {
         if (!exists(marker_).value_or(false)) return false;
         auto systemctl = program({"systemctl", verb_, unit_});
         systemctl.timeout = 30s;
-        return run_program(systemctl).and_then([&] { return remove_file(marker_); }).map([] { return true; });
+        return run_program(systemctl).and_then([&] { return remove_file(marker_); }).transform([] { return true; });
     }
 
   private:
@@ -132,7 +132,7 @@ Result<std::string> with_pooler_password(const std::string& auth_text, const std
 Result<bool> update_auth_file(const std::string& directory, const std::string& former, const std::string& password) {
     const auto absolute = [&](const std::string& path) { return (std::filesystem::path{directory} / path).string(); };
     const auto read = [&](const std::string& path) {
-        return read_as_owner(absolute(path)).map([](const auto& text) { return text.value_or(""); });
+        return read_as_owner(absolute(path)).transform([](const auto& text) { return text.value_or(""); });
     };
     const auto path = read("pgbouncer.ini").and_then([&](const std::string& text) {
         return node::read_auth_file_path(text, absolute("pgbouncer.ini"), read);

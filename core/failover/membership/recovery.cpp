@@ -141,7 +141,7 @@ bool reaches_majority(const View& view) {
     return std::ranges::count(voters, Reach::accepting, &Observation::reach) >= majority_of(voters.size());
 }
 
-tl::expected<RecoveryPlan, RecoveryRefusal> plan_recovery(const View& view, const State& state, const Policy& policy) {
+std::expected<RecoveryPlan, RecoveryRefusal> plan_recovery(const View& view, const State& state, const Policy& policy) {
     RecoveryPlan plan;
     Survivors survivors;
     for (const auto* node : view.servers()) {
@@ -149,14 +149,14 @@ tl::expected<RecoveryPlan, RecoveryRefusal> plan_recovery(const View& view, cons
         if (survives) survivors.push_back(node);
         (survives ? plan.survivors : plan.lost).push_back(node->node);
     }
-    if (auto refusal = against_need(view, survivors, policy)) return tl::unexpected{*refusal};
-    if (auto refusal = against_survivors(view, survivors, policy)) return tl::unexpected{*refusal};
+    if (auto refusal = against_need(view, survivors, policy)) return std::unexpected{*refusal};
+    if (auto refusal = against_survivors(view, survivors, policy)) return std::unexpected{*refusal};
 
     // Terms are keys of advisory locks, which are signed.
     constexpr Term most_recoveries = std::numeric_limits<std::int32_t>::max() / recovery_term_step;
     const Term recoveries = std::max(highest_term(view, state, policy), policy.members.term) / recovery_term_step;
     if (recoveries >= most_recoveries)
-        return tl::unexpected{RecoveryRefusal{RecoveryObstacle::terms_exhausted, *view.local}};
+        return std::unexpected{RecoveryRefusal{RecoveryObstacle::terms_exhausted, *view.local}};
 
     plan.version = {(recoveries + 1) * recovery_term_step, 1};
     plan.active = active_after_takeover(plan, view, policy);

@@ -66,7 +66,7 @@ bool can_commit(const Observation& primary);
 bool reaches_majority(const View& view);
 
 // The view must have a local node; `state` is that of its agent.
-tl::expected<RecoveryPlan, RecoveryRefusal> plan_recovery(const View& view, const State& state, const Policy& policy);
+std::expected<RecoveryPlan, RecoveryRefusal> plan_recovery(const View& view, const State& state, const Policy& policy);
 
 // One primary can commit, has its lease if it needs one, and all members stream and use the membership of `policy`.
 // After a takeover, those that are passive or down do not count.

@@ -26,7 +26,7 @@ Result<std::string> read_admin_key(const std::string& state_dir) {
 Result<std::string> read_or_create_admin_key(const std::string& state_dir) {
     if (auto existing = read_admin_key(state_dir)) return existing;
     auto key = random_secret();
-    return store_admin_key(state_dir, key).map([&] { return key; });
+    return store_admin_key(state_dir, key).transform([&] { return key; });
 }
 
 Result<void> store_admin_key(const std::string& state_dir, const std::string& key) {

@@ -135,7 +135,7 @@ asio::awaitable<void> PoolerKeeper::store_agreement(Tended& pooler) {
     if (std::exchange(pooler.stored_agreement, agreement) == agreement) co_return;
 
     const auto path = agreement_path(config_, pooler.console.pooler());
-    const auto store = [&] { return write_durably(path, agreement).map([] { return std::string{}; }); };
+    const auto store = [&] { return write_durably(path, agreement).transform([] { return std::string{}; }); };
     const auto stored = co_await call_in_child("", store, agreement_write_timeout);
     if (!stored && !stopped_) log_.say(Level::warning, "pooler", stored.error().what);
 }

@@ -96,7 +96,7 @@ class EntryReader {
             auth_file_ = boost::trim_copy(line.substr(equals + 1));
         if (section_ != "databases") return {};
 
-        return parse_database_entry(line).map([this](const DatabaseEntry& entry) {
+        return parse_database_entry(line).transform([this](const DatabaseEntry& entry) {
             std::erase_if(entries_, [&](const DatabaseEntry& earlier) { return earlier.name == entry.name; });
             entries_.push_back(entry);
         });
@@ -112,13 +112,13 @@ class EntryReader {
 Result<std::vector<DatabaseEntry>> read_database_entries(std::string_view text, const std::string& path,
                                                          const IncludeReader& read_include) {
     EntryReader reader{read_include};
-    return reader.read(text, path, 0).map([&] { return reader.entries(); });
+    return reader.read(text, path, 0).transform([&] { return reader.entries(); });
 }
 
 Result<std::string> read_auth_file_path(std::string_view text, const std::string& path,
                                         const IncludeReader& read_include) {
     EntryReader reader{read_include};
-    return reader.read(text, path, 0).map([&] { return reader.auth_file(); });
+    return reader.read(text, path, 0).transform([&] { return reader.auth_file(); });
 }
 
 }  // namespace pgcm::node

@@ -94,10 +94,10 @@ AsOwner::~AsOwner() {
     ::syscall(SYS_setgroups, groups_.size(), groups_.data());
 }
 
-tl::expected<FileFacts, std::error_code> facts_of(const std::string& path, Links links) {
+std::expected<FileFacts, std::error_code> facts_of(const std::string& path, Links links) {
     struct stat facts {};
     const auto look = links == Links::followed ? ::stat : ::lstat;
-    if (look(path.c_str(), &facts) != 0) return tl::unexpected(last_error());
+    if (look(path.c_str(), &facts) != 0) return std::unexpected(last_error());
     const auto kind = S_ISREG(facts.st_mode)   ? FileKind::regular
                       : S_ISDIR(facts.st_mode) ? FileKind::directory
                       : S_ISCHR(facts.st_mode) ? FileKind::device
@@ -117,11 +117,11 @@ std::error_code refusal(const std::string& path, unsigned uses) {
                                                                                         : last_error();
 }
 
-tl::expected<std::string, std::error_code> read_whole(const std::string& path, std::size_t most, Pipe pipe) {
+std::expected<std::string, std::error_code> read_whole(const std::string& path, std::size_t most, Pipe pipe) {
     const int waits = pipe == Pipe::awaited ? 0 : O_NONBLOCK;
     const Descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | waits)};
     auto text = file ? read_all(file.get(), most) : std::nullopt;
-    if (!text) return tl::unexpected(last_error());
+    if (!text) return std::unexpected(last_error());
     return *std::move(text);
 }
 

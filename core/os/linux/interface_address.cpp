@@ -48,28 +48,28 @@ std::string netlink_attribute(unsigned short type, const std::string& payload) {
 }
 
 // Returns the payloads of the answers.
-tl::expected<std::vector<std::string>, int> ask_kernel(std::uint16_t type, std::uint16_t flags,
-                                                       const std::string& payload) {
+std::expected<std::vector<std::string>, int> ask_kernel(std::uint16_t type, std::uint16_t flags,
+                                                        const std::string& payload) {
     const Descriptor link{::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE)};
     const timeval timeout{1, 0};
     if (!link || ::setsockopt(link.get(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0)
-        return tl::unexpected{errno};
+        return std::unexpected{errno};
     const nlmsghdr request{static_cast<std::uint32_t>(NLMSG_LENGTH(payload.size())), type,
                            static_cast<std::uint16_t>(NLM_F_REQUEST | flags), 1, 0};
-    if (!write_all(link.get(), raw_bytes(request) + payload)) return tl::unexpected{errno};
+    if (!write_all(link.get(), raw_bytes(request) + payload)) return std::unexpected{errno};
 
     std::vector<std::string> answers;
     for (std::string buffer(32768, '\0');;) {
         const auto size = ::recv(link.get(), buffer.data(), buffer.size(), 0);
         if (size < 0 && errno == EINTR) continue;
-        if (size < 0) return tl::unexpected{errno};
+        if (size < 0) return std::unexpected{errno};
 
         for (std::string_view rest{buffer.data(), static_cast<std::size_t>(size)}; rest.size() >= sizeof(nlmsghdr);) {
             const auto header = from_raw_bytes<nlmsghdr>(rest);
-            if (header.nlmsg_len < sizeof header) return tl::unexpected{EBADMSG};
+            if (header.nlmsg_len < sizeof header) return std::unexpected{EBADMSG};
             const auto body = rest.substr(sizeof header, header.nlmsg_len - sizeof header);
             if (header.nlmsg_type == NLMSG_ERROR || header.nlmsg_type == NLMSG_DONE) {
-                if (const auto error = from_raw_bytes<int>(body); error < 0) return tl::unexpected{-error};
+                if (const auto error = from_raw_bytes<int>(body); error < 0) return std::unexpected{-error};
                 return answers;
             }
             answers.emplace_back(body);

@@ -37,10 +37,10 @@ std::string hint_for(int error) {
     }
 }
 
-tl::unexpected<Error> cannot_listen(std::string_view address, std::string_view why, std::string hint = {}) {
+std::unexpected<Error> cannot_listen(std::string_view address, std::string_view why, std::string hint = {}) {
     return fail(fmt::format("cannot listen on {}: {}", address, why), std::move(hint));
 }
-tl::unexpected<Error> cannot_listen(std::string_view address, int error) {
+std::unexpected<Error> cannot_listen(std::string_view address, int error) {
     return cannot_listen(address, words(error), hint_for(error));
 }
 std::string printed(const sockaddr_storage& name) {
@@ -76,12 +76,12 @@ struct Opener {
     Beside beside = Beside::nobody;
 
     // On failure the errno.
-    tl::expected<Listener, int> open_tcp(const addrinfo& info) const {
+    std::expected<Listener, int> open_tcp(const addrinfo& info) const {
         Listener listener;
         listener.family_ = info.ai_family;
         listener.fd_ = ::socket(info.ai_family, stream_socket, 0);
         const int on = 1;
-        if (listener.fd_ < 0) return tl::unexpected<int>(errno);
+        if (listener.fd_ < 0) return std::unexpected<int>(errno);
         ::setsockopt(listener.fd_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
         if (beside == Beside::ours) listener.share();
         // Accepted connections inherit it: answers are small and written whole.
@@ -92,7 +92,7 @@ struct Opener {
         socklen_t size = sizeof name;
         if (::bind(listener.fd_, info.ai_addr, info.ai_addrlen) != 0 || ::listen(listener.fd_, backlog) != 0 ||
             ::getsockname(listener.fd_, reinterpret_cast<sockaddr*>(&name), &size) != 0)
-            return tl::unexpected<int>(errno);
+            return std::unexpected<int>(errno);
         listener.address_ = printed(name);
         return listener;
     }

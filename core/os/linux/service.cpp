@@ -5,7 +5,7 @@
 namespace pgcm {
 namespace {
 
-tl::unexpected<Error> by_systemd() {
+std::unexpected<Error> by_systemd() {
     return fail(ErrorCode::usage, "on Linux systemd runs pgcm", "systemctl enable --now pgcm-watch");
 }
 

@@ -74,11 +74,11 @@ AsOwner::~AsOwner() {
 }
 
 // Windows has no modes: what is told here is what nobody complains of.
-tl::expected<FileFacts, std::error_code> facts_of(const std::string& path, Links links) {
+std::expected<FileFacts, std::error_code> facts_of(const std::string& path, Links links) {
     std::error_code error;
     const auto kind = (links == Links::followed ? fs::status(path, error) : fs::symlink_status(path, error)).type();
     if (kind == fs::file_type::not_found || kind == fs::file_type::none)
-        return tl::unexpected(std::make_error_code(std::errc::no_such_file_or_directory));
+        return std::unexpected(std::make_error_code(std::errc::no_such_file_or_directory));
     if (kind == fs::file_type::directory) return FileFacts{FileKind::directory, {0, 0, 0700}, 0};
     const auto size = fs::file_size(path, error);
     const auto known = kind == fs::file_type::regular ? FileKind::regular : FileKind::other;
@@ -99,12 +99,12 @@ std::error_code refusal(const std::string& path, unsigned uses) {
     return {};
 }
 
-tl::expected<std::string, std::error_code> read_whole(const std::string& path, std::size_t most, Pipe /*pipe*/) {
+std::expected<std::string, std::error_code> read_whole(const std::string& path, std::size_t most, Pipe /*pipe*/) {
     const auto file = open(path, GENERIC_READ, OPEN_EXISTING);
     if (!file) {
         std::error_code ignored;
-        if (fs::is_directory(path, ignored)) return tl::unexpected(std::make_error_code(std::errc::is_a_directory));
-        return tl::unexpected(last_error());
+        if (fs::is_directory(path, ignored)) return std::unexpected(std::make_error_code(std::errc::is_a_directory));
+        return std::unexpected(last_error());
     }
     std::string text;
     std::string buffer(65536, '\0');
@@ -112,7 +112,7 @@ tl::expected<std::string, std::error_code> read_whole(const std::string& path, s
         DWORD size = 0;
         if (::ReadFile(file.get(), buffer.data(), static_cast<DWORD>(buffer.size()), &size, nullptr) == 0) {
             if (::GetLastError() == ERROR_BROKEN_PIPE) break;
-            return tl::unexpected(last_error());
+            return std::unexpected(last_error());
         }
         if (size == 0) break;
         text.append(buffer.data(), size);

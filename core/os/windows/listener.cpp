@@ -29,12 +29,12 @@ std::string printed(const sockaddr_storage& name, int size) {
 
 // Fills in Listeners; the only one beside them that knows their inside.
 struct Opener {
-    static tl::expected<Listener, std::error_code> open(const addrinfo& info) {
+    static std::expected<Listener, std::error_code> open(const addrinfo& info) {
         Listener listener;
         listener.family_ = info.ai_family;
         listener.fd_ =
             ::WSASocketA(info.ai_family, SOCK_STREAM, 0, nullptr, 0, WSA_FLAG_OVERLAPPED | WSA_FLAG_NO_HANDLE_INHERIT);
-        if (listener.fd_ == INVALID_SOCKET) return tl::unexpected(socket_error());
+        if (listener.fd_ == INVALID_SOCKET) return std::unexpected(socket_error());
         const DWORD on = 1;
         const auto set = [&](int level, int option) {
             ::setsockopt(listener.fd_, level, option, reinterpret_cast<const char*>(&on), sizeof on);
@@ -48,7 +48,7 @@ struct Opener {
         if (::bind(listener.fd_, info.ai_addr, static_cast<int>(info.ai_addrlen)) != 0 ||
             ::listen(listener.fd_, backlog) != 0 ||
             ::getsockname(listener.fd_, reinterpret_cast<sockaddr*>(&name), &size) != 0)
-            return tl::unexpected(socket_error());
+            return std::unexpected(socket_error());
         listener.address_ = printed(name, size);
         return listener;
     }

@@ -21,7 +21,7 @@ using Service = std::unique_ptr<SC_HANDLE__, ClosesService>;
 
 constexpr auto patience = 60s;
 
-tl::unexpected<Error> cannot(std::string_view what, const std::string& name, std::error_code error = last_error()) {
+std::unexpected<Error> cannot(std::string_view what, const std::string& name, std::error_code error = last_error()) {
     const bool denied = error.value() == ERROR_ACCESS_DENIED;
     return fail(fmt::format("cannot {} the service {}: {}", what, name, words_of(error)),
                 denied ? "run it as an administrator" : "");

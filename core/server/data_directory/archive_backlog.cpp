@@ -64,7 +64,7 @@ class Backlog {
         if (!history) return fail(history.error());
         lineage_ = {request_.timeline, postgres::read_history(history->value_or(""))};
 
-        return wal_files(place_.data_dir).map([this](const std::vector<WalFile>& files) {
+        return wal_files(place_.data_dir).transform([this](const std::vector<WalFile>& files) {
             for (const auto& file : files) present_.insert(file.name);
         });
     }
@@ -144,7 +144,7 @@ Result<std::string> skip_archived_duplicate(const ServerFiles& place, millisecon
         const auto in_archive = read_from_archive(place, command, file.name, timeout);
         const auto local = read_wal_file(place.data_dir + "/pg_wal/" + file.name);
         if (in_archive && local && *in_archive == *local)
-            return mark_archived(place, {file.name}).map([&] { return file.name; });
+            return mark_archived(place, {file.name}).transform([&] { return file.name; });
     }
     return "";
 }

@@ -96,7 +96,7 @@ Result<void> remove_outside(const ServerFiles& server, const std::string& direct
     if (wal.empty() || !exists(wal).value_or(true)) return {};
     std::ranges::copy(foreign_entries_in_wal(wal), std::back_inserter(in_use));
     const auto kept = is_own_place(wal) ? remove_unused(wal, in_use) : empty_directory(wal, in_use);
-    return kept.map([](const Paths&) {});
+    return kept.transform([](const Paths&) {});
 }
 
 Result<void> remove_copy(const ServerFiles& place, const std::string& directory) {
@@ -213,7 +213,7 @@ Result<void> swap_in(const ServerFiles& place, const std::string& stamp, bool ke
 Result<bool> finish_swap(const ServerFiles& place) {
     const auto data_dir = real_place(place.data_dir);
     if (is_mounted_swap_unfinished(data_dir))
-        return swap_mounted(data_dir, unused_old_path(data_dir, file_stamp(SystemClock{}.wall()))).map([] {
+        return swap_mounted(data_dir, unused_old_path(data_dir, file_stamp(SystemClock{}.wall()))).transform([] {
             return true;
         });
 
@@ -252,7 +252,7 @@ std::string side_copy_path(const ServerFiles& place, const std::string& name) {
 
 Result<std::vector<std::string>> side_copy_names(const ServerFiles& place, const std::string& prefix) {
     const auto pattern = side_copy_path(place, prefix);
-    return names_in(parent_of(pattern)).map([&](const std::vector<std::string>& entries) {
+    return names_in(parent_of(pattern)).transform([&](const std::vector<std::string>& entries) {
         std::vector<std::string> names;
         for (const auto& entry : entries)
             if (entry.starts_with(base_name(pattern)))
@@ -262,7 +262,7 @@ Result<std::vector<std::string>> side_copy_names(const ServerFiles& place, const
 }
 
 Result<std::vector<std::string>> kept_copy_names(const ServerFiles& place) {
-    return side_copy_names(place, std::string{kept_copy_prefix}).map([](std::vector<std::string> names) {
+    return side_copy_names(place, std::string{kept_copy_prefix}).transform([](std::vector<std::string> names) {
         std::erase_if(names, [](const std::string& name) {
             const auto suffix = after_stamp(name, kept_copy_prefix);
             return suffix != "" && suffix != abandoned_suffix;
@@ -311,7 +311,7 @@ Result<void> empty_in_place(const ServerFiles& place) {
     auto in_use = places_of_other_servers(data_dir);
     in_use.insert(in_use.end(), {data_dir + "/lost+found", place.state_dir});
     if (auto removed = remove_outside(place, data_dir, in_use); !removed) return removed;
-    return empty_directory(data_dir, in_use).map([](const Paths&) {});
+    return empty_directory(data_dir, in_use).transform([](const Paths&) {});
 }
 
 }  // namespace pgcm::server

@@ -18,7 +18,7 @@ std::string inner_path(const std::string& data_dir, std::string_view name) {
 
 // Without the copies, the file by which the agent tests the disk, and lost+found.
 Result<Paths> movable_names(const std::string& directory) {
-    return names_in(directory).map([](Paths names) {
+    return names_in(directory).transform([](Paths names) {
         std::erase_if(names,
                       [](const std::string& name) { return name.starts_with("pgsql_tmp") || name == "lost+found"; });
         return names;
@@ -32,7 +32,7 @@ Result<void> move_entry(const std::string& from, const std::string& to) {
 
     const auto mode = facts->ownership.mode;
     (void)set_mode(from, mode | 0200U);
-    return rename_durably(from, to).map([&] { (void)set_mode(to, mode); });
+    return rename_durably(from, to).transform([&] { (void)set_mode(to, mode); });
 }
 
 Result<void> move_entries(const std::string& from, const std::string& to, VersionFile order) {

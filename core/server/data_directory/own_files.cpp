@@ -172,7 +172,7 @@ Result<void> duplicate(const std::string& from, const std::string& to, OwnKind k
 // The log directory may be a mount point.
 Result<void> clear_place(const std::string& path) {
     if (is_link(path) || !is_mount_point(path)) return remove_tree(path);
-    return empty_directory(path, {path + "/lost+found"}).map([](const Paths&) {});
+    return empty_directory(path, {path + "/lost+found"}).transform([](const Paths&) {});
 }
 
 Result<void> transfer(const OwnFiles& files, const std::string& from, const std::string& to) {
@@ -201,7 +201,7 @@ Result<void> write_own_set(const OwnFiles& files, const ServerFiles& place) {
 
 // Empty: there is no complete set.
 Result<OwnFiles> read_own_set(const ServerFiles& place) {
-    return read_file(own_set(place) + "/list").map([](const std::optional<std::string>& list) {
+    return read_file(own_set(place) + "/list").transform([](const std::optional<std::string>& list) {
         OwnFiles files;
         std::istringstream entries{list.value_or("")};
         for (std::string entry; std::getline(entries, entry, '\0');)

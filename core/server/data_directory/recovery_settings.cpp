@@ -138,8 +138,9 @@ Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout, Wa
     auto target = choose_target_timeline(place, restore_command, timeout);
     if (!target && (target.error().code == ErrorCode::timeout || target.error().code == ErrorCode::parted)) {
         const auto* instead = target.error().code == ErrorCode::timeout ? "latest" : "current";
-        target =
-            start_without_archive(place, restore_command, skip_archive_until).map([&] { return std::string{instead}; });
+        target = start_without_archive(place, restore_command, skip_archive_until).transform([&] {
+            return std::string{instead};
+        });
     }
     if (!target) return fail(target.error());
     if (*target == settings.at("recovery_target_timeline")) return {};

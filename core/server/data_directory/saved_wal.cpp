@@ -79,7 +79,7 @@ Result<void> save_wal_files(const ServerFiles& place, const std::vector<std::str
 Result<bool> save_diverged_wal(const ServerFiles& place, const std::optional<TimelineSwitch>& fork,
                                const std::string& path) {
     // An earlier attempt may have been killed between its rename and the sync.
-    if (exists(path).value_or(false)) return sync_directory(parent_of(path)).map([] { return true; });
+    if (exists(path).value_or(false)) return sync_directory(parent_of(path)).transform([] { return true; });
     const auto files = wal_files(place.data_dir);
     if (!files) return fail(files.error());
 

@@ -76,7 +76,7 @@ Result<operation::StoredOperation> SimulatedCluster::read_operation(const NodeNa
 
 Result<void> SimulatedCluster::change_operation(const NodeName& primary, const Change& change) {
     auto stored = task("publish").and_then([&] { return read_operation(primary); });
-    return stored.and_then(change).map([&] { operations.store(number_of(primary), stored->value()); });
+    return stored.and_then(change).transform([&] { operations.store(number_of(primary), stored->value()); });
 }
 
 void SimulatedCluster::record_in_history(const operation::PlannedOperation& /*operation*/,
@@ -99,14 +99,14 @@ Result<void> SimulatedHost::hold_agent() {
 
 Result<void> SimulatedHost::release_agent() {
     if (!is_agent_held()) return {};
-    return task("release_agent").map([this] {
+    return task("release_agent").transform([this] {
         world.host(node).held = false;
         world.at(node, world.boot(node) + 60ms, [&agent = operations.agent(node)] { agent.start(); });
     });
 }
 
 Result<void> SimulatedHost::end() {
-    return release_agent().and_then([this] { return task("end"); }).map([this] {
+    return release_agent().and_then([this] { return task("end"); }).transform([this] {
         disk.needs_worker = false;
         disk.request.reset();
     });

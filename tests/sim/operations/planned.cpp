@@ -14,7 +14,7 @@ class PlannedWorker : public operation::PlannedCoordinator {
     Result<bool> take_locks(const NodeName& primary) override {
         if (has_session(*at_.operations.probe(at_.node).find(primary), std::string{postgres::worker_session}))
             return false;
-        return at_.open_session(primary, postgres::worker_session).map([] { return true; });
+        return at_.open_session(primary, postgres::worker_session).transform([] { return true; });
     }
     bool has_other_worker() const override { return at_.disk.needs_worker; }
     std::string state_before(const operation::PlannedStep& step) override {

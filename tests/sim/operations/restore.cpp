@@ -11,7 +11,7 @@ class RestoringHost : public SimulatedHost {
     backup::RestoreRecord record = disk.restore;
 
     Result<void> save() const override {
-        return task("save").map([this] {
+        return task("save").transform([this] {
             disk.restore = record;
             if (node == 0) operations.result = record.operation;
         });
@@ -32,7 +32,7 @@ class RestoringHost : public SimulatedHost {
     }
 
     Result<void> adopt_membership() {
-        return task("adopt_membership").map([this] {
+        return task("adopt_membership").transform([this] {
             const auto& members = world.members_at(operations.restored);
             operations.agent(node).disk = {{}, members, {}};
             config_.policy.members = members.edition;
@@ -40,7 +40,7 @@ class RestoringHost : public SimulatedHost {
     }
 
     Result<void> discard() {
-        return task("discard").map([this] { disk.has_restored_copy = false; });
+        return task("discard").transform([this] { disk.has_restored_copy = false; });
     }
 
     Result<void> abandon() override {
@@ -62,7 +62,7 @@ class RestoringPrimary : public backup::RestoreCoordinator {
   private:
     Result<void> archive_last_commit() override { return at_.task("archive_last_commit"); }
     Detail promote_kept_copy() override { return promote(at_.disk.other_copy); }
-    Detail swap() override { return at_.swap().map(operation::no_detail); }
+    Detail swap() override { return at_.swap().transform(operation::no_detail); }
     Result<void> adopt_membership() override { return at_.adopt_membership(); }
     Result<void> discard() override { return at_.discard(); }
 
@@ -123,14 +123,14 @@ class RestoringStandby : public backup::RestoreParticipant {
     Result<void> discard() override { return at_.discard(); }
 
     Result<void> restore() override {
-        return at_.task("restore", 300ms).map([this] { at_.disk.has_restored_copy = true; }).and_then([this] {
+        return at_.task("restore", 300ms).transform([this] { at_.disk.has_restored_copy = true; }).and_then([this] {
             return check_goes_on();
         });
     }
 
     Result<bool> swap_and_follow() override {
         const int primary = number_of(new_primary()->node);
-        return at_.swap().and_then([this] { return at_.start(true); }).map([&] {
+        return at_.swap().and_then([this] { return at_.start(true); }).transform([&] {
             at_.server.upstream = primary;
             return cluster_.wait_until(
                 2s, [this](const View&) { return new_primary() != nullptr && local().wal_receiver; });

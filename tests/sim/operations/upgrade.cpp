@@ -14,7 +14,7 @@ class UpgradingHost : public SimulatedHost {
     bool links() const { return record.method_of(node_name(node)) == FileTransfer::link; }
 
     Result<void> save() const override {
-        return task("save").map([this] {
+        return task("save").transform([this] {
             disk.upgrade = record;
             if (node == 0) operations.result = record.operation;
         });
@@ -22,12 +22,13 @@ class UpgradingHost : public SimulatedHost {
 
     Result<void> start(bool as_is) override {
         operations.require(server.upgraded || !disk.is_old_copy_corrupt, "a spent copy is started");
-        return SimulatedHost::start(as_is).map([this] { disk.is_old_copy_corrupt |= server.upgraded && links(); });
+        return SimulatedHost::start(as_is).transform(
+            [this] { disk.is_old_copy_corrupt |= server.upgraded && links(); });
     }
 
     Result<void> select(bool new_copy) {
         if (server.upgraded == new_copy) return {};
-        return stop().and_then([this] { return task("select"); }).map([this] {
+        return stop().and_then([this] { return task("select"); }).transform([this] {
             require_hold("selects a copy");
             exchange_data(server, disk.other_copy);
             auto& of_agent = operations.agent(node).disk;
@@ -72,18 +73,20 @@ class UpgradingPrimary : public upgrade::UpgradeCoordinator {
     explicit UpgradingPrimary(UpgradingHost& host) : UpgradeCoordinator(host, host.record), at_(host) {}
 
   private:
-    Detail prepare() override { return at_.task("prepare").map(operation::no_detail); }
+    Detail prepare() override { return at_.task("prepare").transform(operation::no_detail); }
     Result<void> pause_poolers() override { return at_.task("pause_poolers"); }
     void resume_poolers() override { (void)at_.task("resume_poolers"); }
     Result<void> select_copy() override { return at_.select(goes_forward()); }
     Result<void> start_new_copy() override { return at_.start(true); }
     Detail serve() override {
-        return await_commits().map([this] { return describe_outage(); });
+        return await_commits().transform([this] { return describe_outage(); });
     }
     Detail report_standbys() override { return await_standbys(); }
     void note_probe(const View& /*view*/) override {}
     void remove_seed() override { (void)at_.task("remove_seed"); }
-    Detail remove_copy(const NodeName& /*node*/) override { return at_.task("remove_copy").map(operation::no_detail); }
+    Detail remove_copy(const NodeName& /*node*/) override {
+        return at_.task("remove_copy").transform(operation::no_detail);
+    }
     Detail analyze() override { return at_.task("analyze") ? "" : "run ANALYZE"; }
 
     Result<void> order_holds() override {
@@ -118,7 +121,7 @@ class UpgradingPrimary : public upgrade::UpgradeCoordinator {
 
     Result<void> upgrade_data() override {
         const auto stopped = is_repeated_ ? shut_down_cleanly() : Result<void>{};
-        return stopped.and_then([this] { return at_.task("pg_upgrade", 300ms); }).map([this] {
+        return stopped.and_then([this] { return at_.task("pg_upgrade", 300ms); }).transform([this] {
             at_.operations.require(!at_.is_running(), "pg_upgrade reads a running server");
             auto& copy = at_.disk.other_copy = at_.server;
             copy.upgraded = true;
@@ -180,7 +183,7 @@ class UpgradingStandby : public upgrade::UpgradeParticipant {
         }
         if (auto done = at_.select(true).and_then([this] { return at_.task("clone", 200ms); }); !done) return done;
         cluster_.probe();
-        const auto primary = cluster_.primary().map([](const NodeName& name) { return number_of(name); });
+        const auto primary = cluster_.primary().transform([](const NodeName& name) { return number_of(name); });
         if (!primary) return fail(primary.error());
         const auto& source = at_.world.server(*primary);
         if (!at_.answers(*primary) || !source.upgraded) return fail("the source does not run the new version");

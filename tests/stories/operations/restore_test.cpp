@@ -33,7 +33,7 @@ struct RestoreScript : Script {
 struct RestoreTasks : backup::RestoreCoordinator {
     explicit RestoreTasks(RestoreScript& of) : RestoreCoordinator(of, of.record), script(of) {}
     Detail restore() override {
-        return script.call("restore").and_then([this] { return check_goes_on(); }).map(operation::no_detail);
+        return script.call("restore").and_then([this] { return check_goes_on(); }).transform(operation::no_detail);
     }
     Result<void> await_copies() override { return script.call("await_copies"); }
     Result<void> archive_last_commit() override { return script.call("archive"); }

@@ -69,7 +69,7 @@ class Script : public operation::Cluster, public operation::Host, public Clock {
         trigger(task);
         return fails ? fail(failure, task + " failed") : Result<void>{};
     }
-    Detail detail(const std::string& task) const { return call(task).map(operation::no_detail); }
+    Detail detail(const std::string& task) const { return call(task).transform(operation::no_detail); }
 
     // The tasks of a whole run, and its error.
     std::string log_of(const Result<void>& outcome) const {
@@ -124,11 +124,11 @@ class Script : public operation::Cluster, public operation::Host, public Clock {
     Result<void> abandon() override { return call("abandon"); }
     bool is_agent_held() const override { return held; }
     Result<void> hold_agent() override {
-        return held && !failing.contains("hold") ? Result<void>{} : call("hold").map([this] { held = true; });
+        return held && !failing.contains("hold") ? Result<void>{} : call("hold").transform([this] { held = true; });
     }
     Result<void> release_agent() override {
         for (const auto& name : returning_agents) show("a", agent_session(named(name)));
-        return call("release").map([this] { held = false; });
+        return call("release").transform([this] { held = false; });
     }
     void write_first_lease(Term term) override { note("lease>" + std::to_string(term)); }
     bool is_running() const override { return runs; }

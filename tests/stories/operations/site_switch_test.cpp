@@ -16,7 +16,7 @@ struct SiteSwitch : testing::Test, Script {
             const auto done = sites.apply(step);
             sites.probe();
             if (done && step.kind == Kind::verify_site) judge_site_switch();
-            return done.map(operation::no_detail);
+            return done.transform(operation::no_detail);
         }
 
         SiteSwitch& sites;

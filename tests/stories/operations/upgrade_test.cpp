@@ -26,7 +26,7 @@ struct UpgradeTasks : upgrade::UpgradeCoordinator {
     Result<void> select_copy() override { return script.call("select_" + std::to_string(target().version)); }
     Result<void> start_new_copy() override { return script.call("start_new"); }
     Result<void> make_primary() override { return script.call("make_primary"); }
-    Detail serve() override { return await_commits().map(operation::no_detail); }
+    Detail serve() override { return await_commits().transform(operation::no_detail); }
     Detail report_standbys() override { return await_standbys(); }
     void note_probe(const View& /*view*/) override { ++probes; }
     void remove_seed() override { (void)script.call("remove_seed"); }

@@ -109,7 +109,7 @@ TEST(Schedule, ABackupIsDueByItsAgeOrAfterAChange) {
 }
 
 Result<std::vector<Option>> parse_options(const std::string& text, const std::string& name, const std::string& stanza) {
-    return read_options({{name, text}}, stanza, "main").map([](const SiteOptions& site) { return site.options; });
+    return read_options({{name, text}}, stanza, "main").transform([](const SiteOptions& site) { return site.options; });
 }
 
 TEST(Options, TheStanzaOverridesGlobalOnesAndHostsAreLeftOut) {

@@ -51,7 +51,7 @@ class KilledTest : public test::TwoNodes {
             site.progress = [step](const Step& now) {
                 if (now.name == step && now.state == StepState::running) ::kill(::getpid(), SIGKILL);
             };
-            own.wait(rejoin(site, request));
+            (void)own.wait(rejoin(site, request));
             ::_exit(1);
         }
         int status = 0;

@@ -293,7 +293,7 @@ TEST_F(ProcessTest, LeaksNoDescriptors) {
     for (int i = 0; i < 20; ++i) done(shell_of("echo x"));
     Invocation missing;
     missing.argv = {"/nowhere"};
-    loop.wait(run(missing));
+    (void)loop.wait(run(missing));
     EXPECT_EQ(open_descriptors(), before);
 }
 
@@ -350,7 +350,7 @@ int pid_printed_before_parent_was_killed(Invocation invocation) {
             const int pid = std::stoi(std::string{line});
             [[maybe_unused]] const auto wrote = ::write(channel[1], &pid, sizeof pid);
         };
-        test::Loop{}.wait(run(invocation));
+        (void)test::Loop{}.wait(run(invocation));
         ::_exit(0);
     }
 
