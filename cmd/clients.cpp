@@ -146,7 +146,7 @@ Result<int> write_pgbouncer_files(PgbouncerArguments arguments, const config::Co
     for (const auto& [name, text] : node::pooler_route_files(config, layout)) {
         const auto path = directory + "/" + name;
         // An entry may hold a password. An existing file would keep its mode.
-        const bool is_secret = text.find("password=") != std::string::npos;
+        const bool is_secret = text.contains("password=");
         if (done && !report.dry_run && is_secret) done = remove_file(path);
         if (done && !report.dry_run) done = write_file(path, text, std::nullopt, is_secret ? 0600 : 0644);
         if (!done) return fail(done.error());

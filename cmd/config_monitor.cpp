@@ -57,7 +57,7 @@ Result<int> configure_monitor(const MonitorArguments& arguments, const Options& 
                     "name a new file");
     if (arguments.follows && facts_of(commands::host_key_path(file), Links::themselves))
         return fail(ErrorCode::usage, commands::host_key_path(file) + " exists already", "name a new file");
-    const auto directory = file.find('/') == std::string::npos ? "." : parent_of(file);
+    const auto directory = file.contains('/') ? parent_of(file) : ".";
     if (const auto error = refusal(directory, to_write))
         return fail(ErrorCode::usage, "cannot write " + file + ": " + error.message(),
                     "name a file in another directory");

@@ -120,7 +120,7 @@ Error misspelled(const CLI::App& app, const CLI::ParseError& found) {
                                  what.substr(kind, what.size() - std::string_view{" missing"}.size() - kind));
     }
     if (dynamic_cast<const CLI::ConversionError*>(&found) != nullptr)
-        if (const auto given = what.find(" = "); given != std::string::npos && what.find(": ") != std::string::npos)
+        if (const auto given = what.find(" = "); given != std::string::npos && what.contains(": "))
             error.what =
                 fmt::format("{}: \"{}\" is not a number", what.substr(what.find(": ") + 2, given - what.find(": ") - 2),
                             what.substr(given + 3));

@@ -17,7 +17,7 @@ Result<std::vector<NodeName>> named(const ProbeFlags& flags, const config::Confi
     for (const auto& text : flags.nodes) {
         const auto name = NodeName::make(text);
         if (!name) return fail(name.error());
-        const bool witness = std::ranges::count(config.policy.witnesses, *name) > 0 || config.policy.is_passive(*name);
+        const bool witness = std::ranges::contains(config.policy.witnesses, *name) || config.policy.is_passive(*name);
         if (!witness && config.find(*name) == nullptr)
             return fail(ErrorCode::usage, "\"" + text + "\" is neither a node nor a witness of " + config.path,
                         names_of(config, true));

@@ -39,8 +39,7 @@ bool is_of_a_journal(std::string_view schema) {
 
 // Also if the line is damaged, or was reformatted.
 bool is_journal_line(std::string_view line) {
-    return is_of_a_journal(output::schema_of(line)) ||
-           (line.starts_with('{') && line.find(output::record_schema) != std::string_view::npos);
+    return is_of_a_journal(output::schema_of(line)) || (line.starts_with('{') && line.contains(output::record_schema));
 }
 
 Result<Saved> saved_view(const std::string& path, const std::vector<std::string>& lines, const Options& options) {

@@ -219,7 +219,7 @@ failover::Output Agent::step(failover::Learned learned) {
     }
     if (output.state) write_state(*output.state);  // before the journal: a promise waits for it
     // A primary's first turns may come before another site has answered, which is no reason for an alert.
-    if (output.turn && std::ranges::count(output.turn->view.servers(), Reach::unknown, &Observation::reach) == 0)
+    if (output.turn && !std::ranges::contains(output.turn->view.servers(), Reach::unknown, &Observation::reach))
         publish(*output.turn);
     if (output.turn) poolers_.observe(output.turn->view);
     if (output.turn && virtual_ip_) virtual_ip_->observe(output.turn->view);

@@ -88,9 +88,9 @@ void Agent::record_verified_moves(const std::vector<node::MoveCheck>& checks) {
 
     // All or none: a command may have replaced one meanwhile, and the others were checked against it.
     const auto mark = [verified](config::Moves& all) {
-        if (!std::ranges::all_of(verified, [&](const auto& move) { return std::ranges::count(all, move) > 0; })) return;
+        if (!std::ranges::all_of(verified, [&](const auto& move) { return std::ranges::contains(all, move); })) return;
         for (auto& move : all)
-            if (std::ranges::count(verified, move) > 0) move.is_verified = true;
+            if (std::ranges::contains(verified, move)) move.is_verified = true;
     };
     moves_due_at_ = {};
     around_.disk.submit([this, mark, directory = config_.state_dir, post = poster_.post()] {

@@ -251,7 +251,7 @@ void Agent::tell_end(const failover::ActionEnded& ended) {
     }
 
     constexpr std::array steps_of_promotion{ActionKind::detach, ActionKind::set_sync_names, ActionKind::promote};
-    if (node_checker_ && std::ranges::count(steps_of_promotion, ended.action.kind) > 0) node_checker_->doubt();
+    if (node_checker_ && std::ranges::contains(steps_of_promotion, ended.action.kind)) node_checker_->doubt();
 
     Facts facts{{"action", name}, {"hint", ended.error->hint}};
     if (const auto failure = failover_.failures().find(name); failure != failover_.failures().end())

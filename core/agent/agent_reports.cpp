@@ -146,7 +146,7 @@ Alerts Agent::own_alerts() const {
     const auto add = [&](AlertCode code, Severity severity, Facts facts = {}) {
         alerts.push_back({code, severity, config_.local, std::move(facts)});
     };
-    const auto has = [&](AlertCode code) { return std::ranges::count(alerts, code, &Alert::code) > 0; };
+    const auto has = [&](AlertCode code) { return std::ranges::contains(alerts, code, &Alert::code); };
     for (const auto& alert : node_checker_ ? node_checker_->alerts() : Alerts{})
         if (!has(alert.code)) alerts.push_back(alert);
     if (const auto gap = archive_tracker_ ? archive_tracker_->alert() : std::nullopt) alerts.push_back(*gap);

@@ -23,7 +23,7 @@ bool has_room_for_archive_slot(const Observation& primary, const Policy& policy)
     auto needed = std::ssize(primary.slots) + 2;
     for (const auto* group : {&policy.nodes, &policy.copies})
         for (const auto& node : *group)
-            if (std::ranges::count(primary.slots, slot_name(policy.slot, node.name), &Slot::name) == 0) ++needed;
+            if (!std::ranges::contains(primary.slots, slot_name(policy.slot, node.name), &Slot::name)) ++needed;
     return needed <= primary.max_replication_slots;
 }
 

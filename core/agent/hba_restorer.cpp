@@ -40,7 +40,7 @@ bool reports_rejection(const Observation& member, const View& view) {
     return std::ranges::any_of(status_messages(member.node, view), [&](std::string_view message) {
         const auto refusal = status_value(message, "why.replication_refused");
         return status_value(message, rejections_key).find(local) != std::string_view::npos ||
-               (refusal.starts_with(replication) && refusal.find("pg_hba.conf") != std::string_view::npos);
+               (refusal.starts_with(replication) && refusal.contains("pg_hba.conf"));
     });
 }
 

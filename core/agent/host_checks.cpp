@@ -90,7 +90,7 @@ bool HostChecks::is_backup_worker_due(bool is_primary, WallTime now) const {
 }
 
 void HostChecks::sync_after_fsync_off(const Observation& local, BootTime now) {
-    if (std::ranges::count(local.weak_durability, "fsync", &WeakDurability::setting) > 0) {
+    if (std::ranges::contains(local.weak_durability, "fsync", &WeakDurability::setting)) {
         fsync_seen_off_at_ = now;
         return;
     }

@@ -74,7 +74,7 @@ class LibraryCheck {
 
             constexpr std::string_view missing_locale = "locale";
             const auto& message = checked.error().message;
-            if (message.find(missing_locale) != std::string::npos)
+            if (message.contains(missing_locale))
                 findings_.insert(fmt::format("in {}, {}", name, message));
             else if (checked.error().sqlstate.empty())
                 co_return fail(postgres::to_error(checked.error(), "could not check " + name));

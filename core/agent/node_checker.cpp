@@ -43,7 +43,7 @@ bool is_visible_to_probes(FindingCode code) {
 // A server that is down, starts or stops has refused nobody.
 bool is_refusal(const CheckResult& result, const View& view) {
     const auto has = [&](std::string_view sqlstate) {
-        return std::ranges::count(result.facts, Fact{"sqlstate", std::string{sqlstate}}) > 0;
+        return std::ranges::contains(result.facts, Fact{"sqlstate", std::string{sqlstate}});
     };
     return !has(failover::cannot_connect_now) && view.find(*result.node)->reach == Reach::accepting;
 }
@@ -235,7 +235,7 @@ asio::awaitable<void> NodeChecker::find_replay_error() {
     std::istringstream lines{tail.value_or("")};
     std::string error;
     for (std::string line; std::getline(lines, line);) {
-        const auto has = [&](const char* words) { return line.find(words) != std::string::npos; };
+        const auto has = [&](const char* words) { return line.contains(words); };
         if ((has("FATAL:") && !has("terminating")) || has(" record ") || has("invalid ")) error = ": " + line;
     }
     replay_error_ = "it does not stream, even after a restart" + error;
@@ -272,7 +272,7 @@ Alerts NodeChecker::alerts() const {
     // One for each code, as the status message has.
     for (const auto* group : {&of_node_, &of_files_})
         for (const auto& alert : *group)
-            if (std::ranges::count(alerts, alert.code, &Alert::code) == 0) alerts.push_back(alert);
+            if (!std::ranges::contains(alerts, alert.code, &Alert::code)) alerts.push_back(alert);
     return alerts;
 }
 

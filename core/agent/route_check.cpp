@@ -37,7 +37,7 @@ std::optional<std::string> RouteCheck::missing_balancer(HealthCheckers of_other_
     if (seen.size() >= of_other_node.size()) return std::nullopt;
 
     for (const auto& balancer : of_other_node)
-        if (std::ranges::count(seen, balancer.address) == 0)
+        if (!std::ranges::contains(seen, balancer.address))
             return "the load balancer at " + balancer.address + " checks other nodes, but not this one";
     return std::nullopt;
 }

@@ -105,10 +105,10 @@ class Runner {
                         "set [serve] listen = \"127.0.0.1:9889\", or give --listen");
         const auto now = http.addresses();
         for (const auto& address : now)
-            if (std::ranges::find(before, address) == before.end())
+            if (!std::ranges::contains(before, address))
                 log_.say(node::Level::info, "serve", "listening on " + address);
         for (const auto& address : before)
-            if (std::ranges::find(now, address) == now.end())
+            if (!std::ranges::contains(now, address))
                 log_.say(node::Level::info, "serve", "no longer listening on " + address);
         if (before.empty() && !now.empty() && wanted.token.empty() && wanted.client_ca.empty())
             log_.say(node::Level::debug, "serve", "beyond the loopback only health checks are answered",

@@ -82,12 +82,12 @@ class SlotPlanner {
   private:
     // Only a session in its database could advance it. After a failover it would repeat all changes since the takeover.
     void drop_logical_copy(const Slot& slot, const SlotHistory& history) {
-        const bool is_synchronized = std::ranges::count(local_.failover_slots, slot.name, &FailoverSlot::name) > 0;
+        const bool is_synchronized = std::ranges::contains(local_.failover_slots, slot.name, &FailoverSlot::name);
         if (history.origin != SlotOrigin::copy || local_.role != Role::standby || slot.active || is_synchronized)
             return;
 
         plan_.ledger[slot.name] = history;
-        if (primary_ != nullptr && std::ranges::count(primary_->slots, slot.name, &Slot::name) > 0)
+        if (primary_ != nullptr && std::ranges::contains(primary_->slots, slot.name, &Slot::name))
             add(SlotStepKind::drop_logical, slot.name);
     }
 
@@ -247,9 +247,7 @@ class SlotPlanner {
             {may_need_rewind ? SlotStepKind::advance_to_restartpoint : SlotStepKind::advance, slot.name, to});
     }
 
-    bool is_name_taken(const std::string& name) const {
-        return std::ranges::count(local_.slots, name, &Slot::name) > 0;
-    }
+    bool is_name_taken(const std::string& name) const { return std::ranges::contains(local_.slots, name, &Slot::name); }
 
     // The nodes come first: without their slots a new primary has no standby, and commits block.
     void create_missing() {

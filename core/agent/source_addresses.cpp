@@ -29,7 +29,7 @@ node::NodeHosts addresses_in(std::string_view list, const NodeName& node) {
     for (const auto& text : postgres::split(list, ',')) {
         boost::system::error_code error;
         const auto address = boost::asio::ip::make_address(text, error);
-        if (!error && text.find('%') == std::string::npos) addresses.emplace(node.str(), address.to_string());
+        if (!error && !text.contains('%')) addresses.emplace(node.str(), address.to_string());
     }
     return addresses;
 }

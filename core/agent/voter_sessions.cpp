@@ -210,7 +210,7 @@ Result<AgentPort> open_agent_port(asio::any_io_executor executor, const std::vec
         if (error) return fail("the agent's port: " + host + ": " + error.message(), hint);
         for (const auto& entry : found) {
             const auto endpoint = entry.endpoint();
-            if (std::ranges::find(done, endpoint) != done.end()) continue;
+            if (std::ranges::contains(done, endpoint)) continue;
             done.push_back(endpoint);
             const auto& acceptor = acceptors.emplace_back(std::make_shared<tcp::acceptor>(executor));
             acceptor->open(endpoint.protocol(), error);

@@ -35,7 +35,7 @@ class Branches {
             for (const auto& ancestor : found[index].history) timelines.push_back(ancestor.timeline);
             for (const auto timeline : timelines) {
                 const auto left = left_by_restore(timeline);
-                if (left && std::ranges::count(found, *left, &Lineage::timeline) == 0) found.push_back(lineage(*left));
+                if (left && !std::ranges::contains(found, *left, &Lineage::timeline)) found.push_back(lineage(*left));
             }
         }
         return found;

@@ -125,7 +125,7 @@ Detail RestoreCoordinator::serve() {
         return describe_outage();
     // The agents let commits go on without a standby, or rejoin a node that was down. That needs this agent's lease.
     const bool is_absent_node_back = std::ranges::any_of(cluster_.view().nodes, [this](const Observation& node) {
-        return accepts_as(Role::standby, node) && std::ranges::count(participants_, node.node) == 0;
+        return accepts_as(Role::standby, node) && !std::ranges::contains(participants_, node.node);
     });
     if (!config().policy.sync_strict || is_absent_node_back) return "no standby streams yet";
     return fail("commits still wait for a synchronous standby", "on the standbys: pgcm history");

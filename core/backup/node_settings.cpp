@@ -53,7 +53,7 @@ WallTime time_of_microseconds(const std::string& text) {
 // An archive_command or restore_command that pgcm has set. A clone has those of its source, whose state directory may
 // differ, before it has applied any settings.
 bool is_own_command(const std::string& command, const Settings& applied) {
-    if (command.starts_with("pgbackrest ") && command.find("/backup/pgbackrest.conf") != std::string::npos &&
+    if (command.starts_with("pgbackrest ") && command.contains("/backup/pgbackrest.conf") &&
         command.find(R"( --pg1-path="$()") != std::string::npos)
         return true;
     if (applied.program.empty()) return false;

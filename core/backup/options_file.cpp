@@ -92,7 +92,7 @@ Result<void> check_no_cipher_is_left_out(const Sections& others, const SiteOptio
     for (const auto& [name, options] : others)
         for (const auto& option : options) {
             const bool is_cipher = option.name.ends_with("-cipher-type") && option.value != "none";
-            if (!is_cipher || std::ranges::count(chosen.options, option.name, &Option::name) > 0) continue;
+            if (!is_cipher || std::ranges::contains(chosen.options, option.name, &Option::name)) continue;
             return fail(ErrorCode::usage,
                         output::printable(
                             fmt::format("the options have a cipher in [{}], but no section [{}]", name, chosen.stanza)),

@@ -157,7 +157,7 @@ Result<RestorePlan> plan_without_server(Repository& repository, const Target& ta
     if (!present) return fail(present.error());
     const auto system = inventory->system.value_or(draft->backup.system_identifier);
     const bool is_of_present_archive =
-        std::ranges::count(backups_of(*present, system), draft->backup.label, &Backup::label) > 0;
+        std::ranges::contains(backups_of(*present, system), draft->backup.label, &Backup::label);
     if (target.is_open_ended() && !is_of_present_archive) {
         draft->shortfall = "the cluster has changed its major version since its last backup";
         if (!target.accepts_partial)

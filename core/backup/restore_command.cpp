@@ -57,7 +57,7 @@ class RestoreCommand : operation::Command {
                         "an undo works until `pgcm restore --finish`");
 
         const auto& [name, holders] = *kept->begin();
-        if (std::ranges::count(holders, primary().str()) == 0)
+        if (!std::ranges::contains(holders, primary().str()))
             return fail(ErrorCode::refused,
                         fmt::format("the primary {} has no copy from before the restore", primary().str()),
                         "pgcm switchover --to " + shell_quoted(holders.front()));
@@ -126,7 +126,7 @@ class RestoreCommand : operation::Command {
 
         const auto voters = policy.voter_names();
         const auto others = std::ranges::count_if(
-            voters, [this](const NodeName& name) { return std::ranges::count(nodes_, name) == 0; });
+            voters, [this](const NodeName& name) { return !std::ranges::contains(nodes_, name); });
         const bool is_outvoted = policy.quorum == Quorum::majority && others < majority_of(voters.size());
         if (is_outvoted && policy.sync_strict) return {};
         return fail(ErrorCode::refused,

@@ -31,7 +31,7 @@ std::vector<Option> retention_options(const Settings& settings, int repository) 
     for (const auto* section : {"backup", "", "expire"})
         for (const auto& [command, name, value] : settings.options) {
             const bool is_retention = name.starts_with(option_name(repository, "retention-"));
-            if (command == section && is_retention && std::ranges::count(found, name, &Option::name) == 0)
+            if (command == section && is_retention && !std::ranges::contains(found, name, &Option::name))
                 found.push_back({"", name, value});
         }
     return found;
@@ -57,11 +57,11 @@ std::vector<Option> implied_retention(const Settings& settings, int repository, 
                                       bool is_empty) {
     const auto full = option_name(repository, "retention-full");
     const auto given = retention_options(settings, repository);
-    if (std::ranges::count(given, full, &Option::name) > 0) return {};
+    if (std::ranges::contains(given, full, &Option::name)) return {};
 
     const auto stored = retention_of(present, repository);
     const bool is_in_days = retention_of(settings, repository).is_in_days;
-    const bool has_unit = std::ranges::count(given, full + "-type", &Option::name) > 0;
+    const bool has_unit = std::ranges::contains(given, full + "-type", &Option::name);
     const bool is_same_stanza = !present.is_off() && describe(present, repository) == describe(settings, repository);
     if (is_same_stanza && stored.is_automatic && stored.full > 0 && (!has_unit || is_in_days == stored.is_in_days)) {
         std::vector<Option> kept{{"", full, std::to_string(stored.full)}};

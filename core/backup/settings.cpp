@@ -95,7 +95,7 @@ Result<Settings> completed(Settings settings) {
                                        {"", "compress-type", settings.value_of("compress") == "n" ? "none" : "lz4"},
                                        {"", "log-level-file", "off"}};
     for (const auto& option : defaults)
-        if (std::ranges::count(settings.options, option.name, &Option::name) == 0) settings.options.push_back(option);
+        if (!std::ranges::contains(settings.options, option.name, &Option::name)) settings.options.push_back(option);
     if (pgbackrest_conf(settings, "").size() > most_bytes) return fail(ErrorCode::usage, "the options are too long");
     return settings;
 }

@@ -36,7 +36,7 @@ std::optional<WallTime> moment_by_server(const config::Config& config, WallTime 
     cluster.probe();
     const auto primary = cluster.primary();
     if (!primary) return std::nullopt;
-    const bool is_full_name = zone.find('/') != std::string::npos;
+    const bool is_full_name = zone.contains('/');
     const auto name = is_full_name ? node::literal(zone) : "pg_catalog.current_setting('log_timezone')";
     if (!cluster.query(*primary, "SELECT pg_catalog.set_config('TimeZone', " + name + ", false)")) return std::nullopt;
 

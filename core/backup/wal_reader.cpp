@@ -23,7 +23,7 @@ bool WalRecord::is_acknowledged() const {
 }
 
 bool WalRecord::is_irreversible() const {
-    const bool is_of_shared_catalog = description.find("rel 1664/0/") != std::string::npos;
+    const bool is_of_shared_catalog = description.contains("rel 1664/0/");
     return manager == "Database" || manager == "Tablespace" ||
            (description.starts_with("INPLACE") && is_of_shared_catalog);
 }

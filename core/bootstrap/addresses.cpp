@@ -31,7 +31,7 @@ bool is_host_specific(const std::string& entry) {
 
 bool listens_on(const std::vector<std::string>& entries, const std::string& address) {
     for (const auto& ip : node::ip_addresses_of(address)) {
-        const std::string_view wildcard = ip.find(':') == std::string::npos ? "0.0.0.0" : "::";
+        const std::string_view wildcard = ip.contains(':') ? "::" : "0.0.0.0";
         for (const auto& entry : entries)
             if (entry == "*" || entry == wildcard || node::ip_addresses_of(entry).contains(ip)) return true;
     }
@@ -79,7 +79,7 @@ std::string http_listen_value(const std::string& address, int port) {
     if (address.starts_with("127.")) return fmt::format(R"("{}:{}")", address, port);
 
     // The node's own address may not be configured yet when the agent starts.
-    const auto is_ipv6 = [](const std::string& ip) { return ip.find(':') != std::string::npos; };
+    const auto is_ipv6 = [](const std::string& ip) { return ip.contains(':'); };
     if (std::ranges::any_of(node::ip_addresses_of(address), is_ipv6))
         return fmt::format(R"(["0.0.0.0:{0}", "[::]:{0}"])", port);
     return fmt::format(R"("0.0.0.0:{}")", port);
@@ -99,7 +99,7 @@ bool is_port_free(int port, const std::string& address) {
 std::string http_address_for_standby(const std::string& of_primary, const std::string& address) {
     for (const auto* on_every_host : {"unix:", "127.", "localhost:", "[::1]:", "0.0.0.0:", "[::]:", "*:", ":"})
         if (of_primary.starts_with(on_every_host)) return of_primary;
-    const bool is_ipv6 = address.find(':') != std::string::npos;
+    const bool is_ipv6 = address.contains(':');
     return (is_ipv6 ? "[" + address + "]" : address) + of_primary.substr(of_primary.rfind(':'));
 }
 

@@ -48,7 +48,7 @@ Result<void> check_etcd_for_join(const config::Config& config, const HostServer&
     if (config.lease.etcd.endpoints.empty()) return {};
 
     auto done = run_as_owner(server, etcd::check_any_endpoint(config));
-    if (!done && done.error().what.find("lease.") != std::string::npos)
+    if (!done && done.error().what.contains("lease."))
         done.error().hint = "this host needs the files that [lease] names on the other nodes, at the same paths";
     return done;
 }

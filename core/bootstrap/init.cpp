@@ -185,7 +185,7 @@ class Init {
         present.votes = 0;
         // An earlier init may have added members.
         std::erase_if(present.endpoints,
-                      [&](const std::string& url) { return std::ranges::count(request_.etcd.endpoints, url) == 0; });
+                      [&](const std::string& url) { return !std::ranges::contains(request_.etcd.endpoints, url); });
         if (keeps_configuration_ && !request_.etcd.endpoints.empty() && request_.etcd != present)
             return fail(ErrorCode::usage, "--etcd cannot change an existing cluster",
                         "omit it; to change the endpoints, run: pgcm config set lease.etcd=URL");
@@ -493,7 +493,7 @@ class Init {
                                          literal(seal(invitation, code)), literal(request_.config_file)));
         if (!admitted) return admitted;
 
-        const bool is_v6 = address_.find(':') != std::string::npos;
+        const bool is_v6 = address_.contains(':');
         join_line_ = fmt::format("echo {} | {}pgcm join {}:{}", code, is_superuser() ? "sudo " : "",
                                  is_v6 ? "[" + address_ + "]" : address_, server_.port);
         if (!request_.instance.empty()) join_line_ += " --instance " + request_.instance;

@@ -71,7 +71,7 @@ class AddressesCommand {
     }
 
     bool is_requested(const config::Move& move) const {
-        return std::ranges::count(requested_, move.node, &config::Move::node) > 0;
+        return std::ranges::contains(requested_, move.node, &config::Move::node);
     }
 
     const node::MoveCheck* check_of(const NodeName& node) const {
@@ -110,7 +110,7 @@ class AddressesCommand {
         const bool is_refused = done.error().code == ErrorCode::refused;
         (void)update([&](config::Moves& moves) {
             std::erase_if(moves, [&](const config::Move& move) {
-                const bool is_new = std::ranges::count(added, move.node, &config::Move::node) > 0;
+                const bool is_new = std::ranges::contains(added, move.node, &config::Move::node);
                 return is_new && (is_refused || !move.is_verified);
             });
             if (is_refused) moves.insert(moves.end(), replaced.begin(), replaced.end());
@@ -127,7 +127,7 @@ class AddressesCommand {
 
             const auto* local = check_of(*config_.local);
             const bool lacks_local = local != nullptr && local->verdict == MoveVerdict::unproven;
-            const bool agent_lags = std::ranges::count(checks_, MoveVerdict::verified, &node::MoveCheck::verdict) > 0;
+            const bool agent_lags = std::ranges::contains(checks_, MoveVerdict::verified, &node::MoveCheck::verdict);
             if (!lacks_local && !agent_lags) return {};
             if (cluster_.clock().now() < deadline) continue;
 

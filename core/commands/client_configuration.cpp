@@ -168,7 +168,7 @@ Result<std::string> health_port(const config::Config& config) {
 }  // namespace
 
 std::string bracketed(const Address& address) {
-    const bool is_ipv6 = address.host.find(':') != std::string::npos;
+    const bool is_ipv6 = address.host.contains(':');
     return is_ipv6 ? fmt::format("[{}]:{}", address.host, address.port)
                    : fmt::format("{}:{}", address.host, address.port);
 }

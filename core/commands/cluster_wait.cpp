@@ -24,7 +24,7 @@ asio::awaitable<bool> probe_until(const config::Config& config, milliseconds tim
 asio::awaitable<void> wait_for_alerts_to_clear(const config::Config& config, const View& before) {
     const auto known = failover::assess(before, config.policy);
     const auto is_new = [&](const Alert& alert) {
-        return alert.severity != Severity::notice && std::ranges::count(known, alert.code, &Alert::code) == 0;
+        return alert.severity != Severity::notice && !std::ranges::contains(known, alert.code, &Alert::code);
     };
     const std::function cleared = [&](const View& view) {
         // A switchover needs the agents' sessions on the primary, and they reconnect only with their next probe.

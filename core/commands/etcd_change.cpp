@@ -10,7 +10,7 @@ namespace pgcm::commands {
 
 bool proposes_etcd(const config::Config& current, const config::Config& next) {
     return std::ranges::any_of(next.lease.etcd.endpoints, [&](const std::string& url) {
-        return std::ranges::count(current.lease.etcd.endpoints, url) == 0;
+        return !std::ranges::contains(current.lease.etcd.endpoints, url);
     });
 }
 

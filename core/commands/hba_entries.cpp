@@ -50,7 +50,7 @@ std::vector<HbaLine> hba_lines(const std::string& file_text) {
 Result<HbaEdit> checked_hba_edit(HbaEdit edit) {
     edit.entry = with_single_spaces(edit.entry);
     const auto& entry = edit.entry;
-    const auto has = [&](std::string_view part) { return entry.find(part) != std::string::npos; };
+    const auto has = [&](std::string_view part) { return entry.contains(part); };
     const auto invalid = [](const std::string& cause) {
         return fail(ErrorCode::usage, "invalid pg_hba.conf entry: " + cause,
                     "for example: pgcm hba add 'host shop app 10.0.0.0/24 scram-sha-256'");

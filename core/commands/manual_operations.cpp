@@ -228,7 +228,7 @@ class Command {
         // The operator may take a primary for dead that only this host cannot reach.
         const auto holder =
             request_.kind == ActionKind::promote ? failover::cut_off_holder(view, config_.policy) : std::nullopt;
-        if (holder && std::ranges::count(answer_.reasons, Rule::lease_held_elsewhere, &Reason::rule) == 0)
+        if (holder && !std::ranges::contains(answer_.reasons, Rule::lease_held_elsewhere, &Reason::rule))
             answer_.reasons.insert(answer_.reasons.begin(),
                                    {Rule::lease_held_elsewhere,
                                     holder,

@@ -21,8 +21,8 @@ Result<config::Config> configuration_with(const config::Config& host, config::Me
 
 config::Config intended_configuration(config::Config config, const std::optional<Transition>& unfinished) {
     for (auto& node : config.nodes) {
-        if (unfinished && std::ranges::count(unfinished->asynchronous, node.name) > 0) node.synchronous = true;
-        if (unfinished && std::ranges::count(unfinished->unpromotable, node.name) > 0) node.nofailover = false;
+        if (unfinished && std::ranges::contains(unfinished->asynchronous, node.name)) node.synchronous = true;
+        if (unfinished && std::ranges::contains(unfinished->unpromotable, node.name)) node.nofailover = false;
     }
     return config;
 }
@@ -56,8 +56,8 @@ Result<config::Config> requested_configuration(config::Config config, const Memb
 
 Result<config::Membership> membership_version(config::Config config, std::optional<Transition> transition) {
     for (auto& node : config.nodes) {
-        if (transition && std::ranges::count(transition->asynchronous, node.name) > 0) node.synchronous = false;
-        if (transition && std::ranges::count(transition->unpromotable, node.name) > 0) node.nofailover = true;
+        if (transition && std::ranges::contains(transition->asynchronous, node.name)) node.synchronous = false;
+        if (transition && std::ranges::contains(transition->unpromotable, node.name)) node.nofailover = true;
     }
 
     auto members = config::members_of(config, {});

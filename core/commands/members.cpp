@@ -240,8 +240,8 @@ class MembersCommand {
     }
 
     Outcome check_member_exists() {
-        const bool is_witness = std::ranges::count(config_.witnesses, member_, &config::Witness::name) > 0;
-        if (std::ranges::count(config::etcd_voters(config_), member_) > 0 && !request_.adds && !request_.adds_witness)
+        const bool is_witness = std::ranges::contains(config_.witnesses, member_, &config::Witness::name);
+        if (std::ranges::contains(config::etcd_voters(config_), member_) && !request_.adds && !request_.adds_witness)
             co_return fail(ErrorCode::usage, member_.str() + " is a vote of lease.etcd",
                            "pgcm config unset lease.etcd");
         if (request_.removes_witness && !is_witness)

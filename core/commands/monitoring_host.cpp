@@ -28,7 +28,7 @@ bool is_needed_to_monitor(const config::Entry& entry, const config::Config& conf
     const auto source = config.sources.given.find(entry.path());
     const bool is_in_file = source != config.sources.given.end() && source->second == config::Source::file;
     const auto sections = {"cluster", "timing", "failover", "lease", "conflict", "sync"};
-    return is_in_file && entry.label != "lease.watchdog" && std::ranges::count(sections, section) > 0;
+    return is_in_file && entry.label != "lease.watchdog" && std::ranges::contains(sections, section);
 }
 
 Result<std::string> password_for(operation::BlockingCluster& cluster, const postgres::Conninfo& conninfo,
@@ -103,21 +103,21 @@ Result<std::string> monitoring_configuration(const config::Config& config) {
 
 std::string with_current_members(std::string_view text, const config::Config& config) {
     auto others = config::with_members(text, {});
-    while (others.find("\n\n\n") != std::string::npos) boost::replace_all(others, "\n\n\n", "\n\n");
+    while (others.contains("\n\n\n")) boost::replace_all(others, "\n\n\n", "\n\n");
     return boost::trim_right_copy(others) + "\n" + monitoring_sections(config, true);
 }
 
 Result<std::string> monitoring_hba_entry(const config::Config& config, const std::string& address,
                                          const std::string& host_role) {
     namespace ip = boost::asio::ip;
-    const bool is_v6 = address.find(':') != std::string::npos;
-    const auto network = address.find('/') != std::string::npos ? address : address + (is_v6 ? "/128" : "/32");
+    const bool is_v6 = address.contains(':');
+    const auto network = address.contains('/') ? address : address + (is_v6 ? "/128" : "/32");
     boost::system::error_code error;
     if (is_v6)
         ip::make_network_v6(network, error);
     else
         ip::make_network_v4(network, error);
-    if (error || address.find('%') != std::string::npos)
+    if (error || address.contains('%'))
         return fail(ErrorCode::usage, fmt::format("--address: {:?} is not an IP address or network", address),
                     "for example 192.0.2.9 or 192.0.2.0/24");
 

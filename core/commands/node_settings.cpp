@@ -46,7 +46,7 @@ constexpr std::string_view unloaded_sql = R"(WITH wanted (name, prefix) AS (SELE
 
 std::string hint_for_unknown(const Parameter& change) {
     if (const auto command = config::how_to_set_own_key(change.name, change.value)) return *command;
-    if (change.name.find('.') == std::string::npos) return "SELECT name FROM pg_settings";
+    if (!change.name.contains('.')) return "SELECT name FROM pg_settings";
     return "check the name, and add its library to shared_preload_libraries in the same command";
 }
 
@@ -110,7 +110,7 @@ asio::awaitable<Result<void>> NodeSettings::find_unloaded(const std::vector<Para
         if (change.name.ends_with("_preload_libraries")) libraries += change.value + ",";
 
     for (const auto& change : changes) {
-        if (change.name.find('.') == std::string::npos || config::how_to_set_own_key(change.name)) continue;
+        if (!change.name.contains('.') || config::how_to_set_own_key(change.name)) continue;
         auto sql = fmt::format(unloaded_sql, postgres::Session::quote_literal(change.name),
                                postgres::Session::quote_literal(libraries));
         const auto found = co_await server_.get("read the settings of", std::move(sql));

@@ -17,7 +17,7 @@ namespace pgcm::commands {
 namespace {
 
 bool is_among(std::string_view name, std::initializer_list<std::string_view> names) {
-    return std::ranges::find(names, name) != names.end();
+    return std::ranges::contains(names, name);
 }
 
 // ALTER SYSTEM quotes each argument of these lists (GUC_LIST_QUOTE), so each element must be an argument of its own.
@@ -51,7 +51,7 @@ std::optional<std::string> unquote_element(std::string element, bool is_identifi
         if (boost::replace_all_copy(inner, "\"\"", "").find('"') != std::string::npos) return std::nullopt;
         return boost::replace_all_copy(inner, "\"\"", "\"");
     }
-    if (element.empty() || element.find('"') != std::string::npos) return std::nullopt;
+    if (element.empty() || element.contains('"')) return std::nullopt;
     return is_identifier ? boost::to_lower_copy(element, std::locale::classic()) : element;
 }
 
@@ -101,7 +101,7 @@ Result<Parameter> parse_parameter(const std::string& argument) {
 }
 
 Result<Parameter> parse_reset(const std::string& name) {
-    if (name.find('=') != std::string::npos)
+    if (name.contains('='))
         return fail(ErrorCode::usage, fmt::format("invalid argument \"{}\": --reset takes no value", name),
                     "for example: pgcm settings --reset work_mem");
     return parse_parameter(name + "=").transform([](const Parameter& parsed) {

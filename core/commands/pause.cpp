@@ -131,7 +131,7 @@ class PauseCommand {
         std::vector<Pause> pauses;
         for (const auto* server : view.servers()) {
             const auto pause = runs_agent(server->node, view) ? pause_for_agent(server->node, view) : std::nullopt;
-            if (pause && pause != own && std::ranges::count(pauses, *pause) == 0) pauses.push_back(*pause);
+            if (pause && pause != own && !std::ranges::contains(pauses, *pause)) pauses.push_back(*pause);
         }
         if (own && holds(*own, view)) pauses.push_back(*own);
         return pauses;

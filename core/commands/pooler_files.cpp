@@ -31,7 +31,7 @@ Result<std::string> read_included_copy(const std::string& path, const std::strin
 std::vector<DatabaseEntry> with_named_databases(std::vector<DatabaseEntry> entries,
                                                 const std::vector<std::string>& names) {
     for (const auto& name : names) {
-        if (std::ranges::count(entries, name, &DatabaseEntry::name) > 0) continue;
+        if (std::ranges::contains(entries, name, &DatabaseEntry::name)) continue;
         const auto fallback = std::ranges::find(entries, "*", &DatabaseEntry::name);
         entries.push_back({name, {}, fallback != entries.end() ? fallback->options : ""});
     }
@@ -54,8 +54,8 @@ asio::awaitable<Result<SiteEntries>> sort_entries(std::vector<DatabaseEntry> ent
 
     for (const auto& entry : entries) {
         if (node::is_own_pooler_entry(entry.name)) continue;
-        const bool is_named = std::ranges::count(named, entry.name) > 0;
-        const bool is_kept = std::ranges::count(kept, entry.name) > 0;
+        const bool is_named = std::ranges::contains(named, entry.name);
+        const bool is_kept = std::ranges::contains(kept, entry.name);
         std::vector<NodeName> nodes;
         if (!is_named && !is_kept) nodes = co_await node::nodes_at(entry.address, config, resolver);
 
@@ -97,9 +97,9 @@ Result<std::optional<SiteEntries>> read_site_entries(const config::Config& confi
         **text, path, [&](const std::string& included) { return read_included_copy(included, directory, layout); });
     if (!entries) return fail(entries.error());
     for (const auto& name : kept) {
-        if (std::ranges::count(*entries, name, &DatabaseEntry::name) == 0)
+        if (!std::ranges::contains(*entries, name, &DatabaseEntry::name))
             return fail(ErrorCode::usage, fmt::format("--keep: {} has no entry {}", path, name));
-        if (std::ranges::count(layout.databases, name) > 0)
+        if (std::ranges::contains(layout.databases, name))
             return fail(ErrorCode::usage, name + " is named by both --keep and --database");
     }
 

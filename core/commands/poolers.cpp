@@ -162,7 +162,7 @@ asio::awaitable<std::optional<MissingPoolerFile>> find_missing_pooler_file(const
             if (!state && !after.is_passive_site(pooler.site))
                 unverified = MissingPoolerFile{pooler.name, node.name, false};
             // Until its file is there, the node's agent reports not_routed.
-            if (state && !state->is_managed && std::ranges::count(state->nodes, address) == 0)
+            if (state && !state->is_managed && !std::ranges::contains(state->nodes, address))
                 co_return MissingPoolerFile{pooler.name, node.name, true};
         }
     }
@@ -170,7 +170,7 @@ asio::awaitable<std::optional<MissingPoolerFile>> find_missing_pooler_file(const
 }
 
 Result<MembersRequest> request_to_remove(const config::Config& config, const NodeName& pooler) {
-    if (std::ranges::count(config.poolers, pooler, &config::Pooler::name) == 0)
+    if (!std::ranges::contains(config.poolers, pooler, &config::Pooler::name))
         return fail(ErrorCode::usage, pooler.str() + " is not a pooler of the cluster", "pgcm pooler list");
     return check_not_in_file(config, pooler).transform([&] {
         return pooler_change("remove pooler " + pooler.str(), pooler, {});

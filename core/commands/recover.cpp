@@ -187,7 +187,7 @@ class RecoverCommand {
     // One that has voted for the lost site must deny it its vote from now on.
     Task tell_witnesses() {
         for (const auto& witness : config_.witnesses) {
-            if (witness.passive || std::ranges::count(next_.summary.plan.active, witness.name) == 0) continue;
+            if (witness.passive || !std::ranges::contains(next_.summary.plan.active, witness.name)) continue;
             if (auto told = co_await record_on_witness(config_, witness, next_.members.edition); !told) co_return told;
         }
         co_return Result<void>{};

@@ -26,7 +26,7 @@ void make_promotable(config::Node& node, Changes& changes) {
 
 // The third voters that both sites use leave, because the lost site may still hold their votes.
 config::Config with_other_sites_passive(config::Config config, const failover::RecoveryPlan& plan, Changes& changes) {
-    const auto is_active = [&](const NodeName& name) { return std::ranges::count(plan.active, name) > 0; };
+    const auto is_active = [&](const NodeName& name) { return std::ranges::contains(plan.active, name); };
     std::erase_if(config.witnesses, [&](const config::Witness& witness) {
         return failover::is_shared(*config.policy.find_site_member(witness.name), config.policy);
     });
@@ -52,7 +52,7 @@ void describe_takeover(RecoverySummary& summary, const config::Config& next, con
     const auto& site = next.find(summary.primary)->site;
     const auto is_here = [&](const config::Node& node) { return node.site == site && node.delay == 0ms; };
     const auto survives = [&](const config::Node& node) {
-        return is_here(node) && std::ranges::count(summary.plan.survivors, node.name) > 0;
+        return is_here(node) && std::ranges::contains(summary.plan.survivors, node.name);
     };
     if (2 * std::ranges::count_if(next.nodes, survives) < std::ranges::count_if(next.nodes, is_here))
         summary.changes.push_back("most nodes of site " + site +

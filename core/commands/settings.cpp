@@ -40,7 +40,7 @@ Result<std::vector<Parameter>> parse_changes(const SettingsRequest& request) {
     std::vector<Parameter> changes;
     for (auto& change : parsed) {
         if (!change) return fail(change.error());
-        if (std::ranges::count(changes, change->name, &Parameter::name) > 0)
+        if (std::ranges::contains(changes, change->name, &Parameter::name))
             return fail(ErrorCode::usage, change->name + " is specified more than once");
         changes.push_back(std::move(*change));
     }
@@ -96,7 +96,7 @@ class SettingsCommand {
         if (serving.size() > 1) return operation::many_primaries();
         if (serving.empty()) return operation::no_primary(view);
         for (const auto* node : view.servers()) {
-            if (std::ranges::count(result_.nodes, node->node) > 0) continue;
+            if (std::ranges::contains(result_.nodes, node->node)) continue;
             if (const auto possible = check_deferral(changes); !possible)
                 return fail(ErrorCode::refused,
                             fmt::format("cannot change settings on all nodes: {} is unavailable: {}; {}",
@@ -243,7 +243,7 @@ class SettingsCommand {
             if (row.values.size() < result_.nodes.size()) continue;  // versions differ, or a role has its own value
             on_primary_[name] = row.values.front();
             const bool same = std::ranges::count(row.values, row.values[0]) == std::ssize(row.values);
-            if (same && std::ranges::find(row.waits, true) == row.waits.end()) continue;
+            if (same && !std::ranges::contains(row.waits, true)) continue;
 
             for (auto& value : row.values) value = without_secrets(value);
             result_.rows.push_back(std::move(row));

@@ -87,7 +87,7 @@ class SwitchoverCommand {
         if (const auto alert = failover::assess_logical_slots(answer_.view, to_)) leave(*alert);
         const auto is_on_target = [&](const Alert& alert) {
             return std::ranges::any_of(answer_.view.find(to_)->slots, [&](const Slot& slot) {
-                return slot.physical && std::ranges::count(alert.facts, Fact{"slot", slot.name}) > 0;
+                return slot.physical && std::ranges::contains(alert.facts, Fact{"slot", slot.name});
             });
         };
         for (const auto& alert : failover::assess(answer_.view, config_.policy)) {

@@ -90,7 +90,7 @@ asio::awaitable<Result<std::vector<NodeName>>> read_witness_logins(const config:
     const auto lines = postgres::split(content->single().value_or(""), '\n');
     std::vector<NodeName> nodes;
     for (const auto& node : config.nodes)
-        if (std::ranges::count(lines, application_name(node.name)) > 0) nodes.push_back(node.name);
+        if (std::ranges::contains(lines, application_name(node.name))) nodes.push_back(node.name);
     co_return nodes;
 }
 

@@ -93,7 +93,7 @@ std::string literal_of(const toml::node& value) {
 }  // namespace
 
 bool is_cluster_wide(std::string_view key) {
-    return std::ranges::find(cluster_wide_keys, key) != cluster_wide_keys.end();
+    return std::ranges::contains(cluster_wide_keys, key);
 }
 
 bool is_derived(std::string_view toml_value) {

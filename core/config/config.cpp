@@ -46,11 +46,11 @@ int Config::voting_witnesses() const {
 
 bool Config::is_passive_site(const std::string& site) const {
     const auto is_active_there = [&](const Node& node) { return node.site == site && !node.passive; };
-    return std::ranges::count(nodes, site, &Node::site) > 0 && std::ranges::none_of(nodes, is_active_there);
+    return std::ranges::contains(nodes, site, &Node::site) && std::ranges::none_of(nodes, is_active_there);
 }
 
 std::string Config::virtual_ip_in(const std::string& site) const {
-    if (network.virtual_ip.find('=') == std::string::npos) return network.virtual_ip;
+    if (!network.virtual_ip.contains('=')) return network.virtual_ip;
     auto addresses = parse_tags(network.virtual_ip).value_or(Tags{});
     return addresses[site];
 }

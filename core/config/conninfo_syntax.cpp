@@ -18,7 +18,7 @@ bool has_further_parameters(std::string_view keyword, const std::string& value) 
 
     constexpr std::array signs{"password=", "pwd=", ";host=", ";port=", ";user=", ";dbname=", ";sslmode="};
     const auto lower = boost::to_lower_copy(value, std::locale::classic());
-    return std::ranges::any_of(signs, [&](const char* sign) { return lower.find(sign) != std::string::npos; });
+    return std::ranges::any_of(signs, [&](const char* sign) { return lower.contains(sign); });
 }
 
 }  // namespace

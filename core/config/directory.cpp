@@ -18,7 +18,7 @@ bool is_special_file(const std::string& path) {
 
 bool is_unedited_example(const std::string& path) {
     const auto file = read_file(path);
-    return file && file->text.find("\nrefused_until_edited") != std::string::npos;
+    return file && file->text.contains("\nrefused_until_edited");
 }
 
 bool is_directory(const std::string& path) {

@@ -45,7 +45,7 @@ void validate_names(Reader& reader, const Config& config) {
 }  // namespace
 
 Result<EtcdEndpoint> parse_etcd_endpoint(std::string_view url) {
-    if (url.find('@') != std::string_view::npos)
+    if (url.contains('@'))
         return fail(ErrorCode::usage, "a URL of etcd holds a user name or a password",
                     "put user:password into a file, and name it in lease.auth_file");
     const auto refuse = [url](std::string_view cause) {
@@ -91,11 +91,11 @@ std::vector<std::string> split_etcd_endpoints(const std::vector<std::string>& te
     std::vector<std::string> urls;
     for (const auto& text : texts) {
         // A password may hold a comma, and its first part must not appear in an error.
-        if (text.find('@') != std::string::npos) return {text};
+        if (text.contains('@')) return {text};
 
         for (auto url : postgres::split(text, ',')) {
             boost::trim(url, std::locale::classic());
-            if (std::ranges::count(urls, url) == 0) urls.push_back(std::move(url));
+            if (!std::ranges::contains(urls, url)) urls.push_back(std::move(url));
             if (urls.size() > max_endpoints) return urls;  // enough for check_etcd_endpoints() to refuse them
         }
     }

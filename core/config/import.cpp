@@ -285,7 +285,7 @@ void Importer::serve() {
     auto address = value("webserver_address");
     if (port == nullptr) return;
     if (address.empty()) address = "0.0.0.0";
-    if (address.find(':') != std::string::npos && !address.starts_with('[')) address = "[" + address + "]";
+    if (address.contains(':') && !address.starts_with('[')) address = "[" + address + "]";
     section("[serve]");
     line("listen", toml_readable(fmt::format("{}:{}", address, number(*port, 1, 65535))));
 }

@@ -58,7 +58,7 @@ std::string node_name_of(const std::string& host) {
 
 // Whether it tells one standby from another: pg_basebackup -R gives none, and Debian the same to all, "15/main".
 bool is_a_name(const std::string& application) {
-    return !application.empty() && application != "walreceiver" && application.find('/') == std::string::npos;
+    return !application.empty() && application != "walreceiver" && !application.contains('/');
 }
 
 void name_gaps(Found& found) {
@@ -194,7 +194,7 @@ asio::awaitable<void> Finder::find_primary(Session& session) {
     } else {
         found_.gaps.push_back("the other standbys: could not connect to the primary (" + opened.error().message + ")");
     }
-    if (node.host.find('/') == std::string::npos) node.name = node_name_of(name_of_address(node.host));
+    if (!node.host.contains('/')) node.name = node_name_of(name_of_address(node.host));
     found_.nodes.push_back(node);
     if (opened) co_await find_standbys(primary);
 }

@@ -55,7 +55,7 @@ bool looks_like_parameter(std::string_view key) {
     if (key.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.") != std::string_view::npos) return false;
     if (key == "autovacuum" || key == "fsync" || key == "jit" || key == "ssl" || key == "timezone") return true;
     const auto prefix = key.substr(0, key.find('.'));
-    return prefix.find('_') != std::string_view::npos && (prefix != key || !is_misspelled_own_key(key));
+    return prefix.contains('_') && (prefix != key || !is_misspelled_own_key(key));
 }
 
 }  // namespace

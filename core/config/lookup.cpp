@@ -85,7 +85,7 @@ std::optional<NodeName> node_of_host(const std::vector<Node>& nodes, std::string
     for (const auto& node : nodes) {
         const auto name = boost::to_lower_copy(node.name.str(), std::locale::classic());
         if (name == host) return node.name;
-        const bool one_has_a_dot = (name.find('.') == std::string::npos) != (host.find('.') == std::string::npos);
+        const bool one_has_a_dot = name.contains('.') != host.contains('.');
         if (!one_has_a_dot || before_dot(name) != before_dot(host)) continue;
         ambiguous = found.has_value();
         found = node.name;

@@ -45,7 +45,7 @@ std::string sections_of_members(std::string_view toml) {
 }  // namespace
 
 bool Membership::has(const NodeName& node) const {
-    return toml.find("\nname = " + toml_readable(node.str()) + "\n") != std::string::npos;
+    return toml.contains("\nname = " + toml_readable(node.str()) + "\n");
 }
 
 std::string setting_text(const Membership& members) {
@@ -86,14 +86,14 @@ Membership without_defaults(Membership members) {
     Config one_node;
     one_node.nodes.resize(1);
     for (const auto& line : postgres::split(sections_of_members(show(one_node)), '\n'))
-        if (line.find(" = ") != std::string::npos && !line.starts_with("name"))
+        if (line.contains(" = ") && !line.starts_with("name"))
             boost::replace_all(members.toml, "\n" + line + "\n", "\n");
     return members;
 }
 
 Result<Membership> altered(Membership members, const NodeName& node, const std::vector<std::string>& keys) {
     const auto name_line = "\nname = " + toml_readable(node.str()) + "\n";
-    const bool is_witness = members.toml.find("[[witness]]" + name_line) != std::string::npos;
+    const bool is_witness = members.toml.contains("[[witness]]" + name_line);
     const std::string header = is_witness ? "[[witness]]" : "[[node]]";
     const auto begin = members.toml.find(header + name_line);
     if (begin == std::string::npos)
@@ -105,7 +105,7 @@ Result<Membership> altered(Membership members, const NodeName& node, const std::
     for (const auto& text : keys) {
         const auto key = text.substr(0, text.find('='));
         const auto value = text.substr(std::min(key.size() + 1, text.size()));
-        const bool is_known = std::ranges::count(known, key) > 0;
+        const bool is_known = std::ranges::contains(known, key);
         if (is_witness && !is_known)
             return fail(ErrorCode::usage, node.str() + " is a witness, of which only site and passive can be altered",
                         "use `pgcm witness remove` and `pgcm witness add`");

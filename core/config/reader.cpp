@@ -271,10 +271,10 @@ void Reader::refuse_secret(std::string_view key, std::string_view noun) {
 
 // No setting, no argument and no file name of the system can hold a NUL.
 bool Reader::is_plain(std::string_view key, std::string_view text) {
-    if (text.find(edit_me) != std::string_view::npos)
+    if (text.contains(edit_me))
         refuse(key, fmt::format("{} marks a value that pgcm config init could not detect", edit_me),
                "replace it with the correct value");
-    if (text.find('\0') != std::string_view::npos) refuse(key, "contains a NUL character");
+    if (text.contains('\0')) refuse(key, "contains a NUL character");
     return !file_->error;
 }
 

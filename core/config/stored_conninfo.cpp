@@ -54,9 +54,8 @@ constexpr auto harmless_keywords = std::to_array<std::string_view>({
 bool is_harmless(const std::string& keyword, const std::string& value) {
     // libpq loads the OpenSSL engine of sslkey=ENGINE:KEY, and PostgreSQL's tools expand a dbname like a conninfo.
     if (keyword == "sslkey" && value.find(':', 2) != std::string::npos) return false;
-    if (keyword == "dbname" && (value.find('=') != std::string::npos || value.find("://") != std::string::npos))
-        return false;
-    return std::ranges::count(harmless_keywords, keyword) > 0;
+    if (keyword == "dbname" && (value.contains('=') || value.contains("://"))) return false;
+    return std::ranges::contains(harmless_keywords, keyword);
 }
 
 // Peer authentication would admit the agent's system user there, who is a superuser.

@@ -58,7 +58,7 @@ std::string_view boolean_meant(std::string_view word) {
 
 std::string syntax_hint(std::string_view toml, std::uint32_t line_number) {
     const auto line = line_at(toml, line_number);
-    const auto has = [&](std::string_view part) { return line.find(part) != std::string_view::npos; };
+    const auto has = [&](std::string_view part) { return line.contains(part); };
     if (has("\u00A0")) return "replace the no-break space in this line with a normal space";
     if (has("\u201C") || has("\u201D") || has("\u2019")) return "replace the typographic quotes in this line with \"";
     if (has(":\\") && has("\"")) return "put a path with backslashes in single quotes, or use forward slashes";

@@ -51,14 +51,14 @@ constexpr std::string_view number_characters = "0123456789.,";
 const Unit* find_unit(const Measure& measure, std::string_view name) {
     const auto lower = boost::to_lower_copy(std::string{name}, std::locale::classic());
     for (const auto& unit : measure.units)
-        if (std::ranges::count(unit.spellings, lower) > 0) return &unit;
+        if (std::ranges::contains(unit.spellings, lower)) return &unit;
     return nullptr;
 }
 
 // A comma is not accepted: "1,500" is 1.5 in some countries and 1500 in others.
 bool is_decimal(std::string_view number) {
     return !number.empty() && number != "." && std::ranges::count(number, '.') <= 1 &&
-           std::ranges::count(number, ',') == 0;
+           !std::ranges::contains(number, ',');
 }
 
 // A decimal number times the factor, rounded down; empty if that is too large.
@@ -95,7 +95,7 @@ Result<std::uint64_t> parse_amount(const Measure& measure, std::string_view text
     auto rest = trim_spaces(text);
     do {
         const auto number = take_until(rest, rest.find_first_not_of(number_characters));
-        if (number.find(',') != std::string_view::npos) return invalid("has a comma; the decimal separator is a point");
+        if (number.contains(',')) return invalid("has a comma; the decimal separator is a point");
         if (!is_decimal(number)) return invalid(malformed);
 
         const auto name = trim_spaces(take_until(rest, rest.find_first_of(number_characters)));

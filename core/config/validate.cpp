@@ -101,7 +101,7 @@ void settle_slot(Reader& reader, Config& config, std::size_t index) {
 
     const auto& name = node.name.str();
     const bool is_ascii = std::ranges::all_of(name, [](char c) { return static_cast<unsigned char>(c) < 0x80; });
-    if (is_ascii || !node.slot.empty() || config.server.slot.find("{node}") == std::string::npos) return;
+    if (is_ascii || !node.slot.empty() || !config.server.slot.contains("{node}")) return;
 
     const auto slot = slot_of(config, node);
     const auto has_slot = [&](const Node& other) { return slot_of(config, other) == slot; };
@@ -126,7 +126,7 @@ void validate_pair(Reader& reader, const Config& config, std::size_t first, std:
     if (folded(one) == folded(other))
         refuse("application_name", application_name(other), ", as PostgreSQL compares it",
                "give one of them another name");
-    if (pattern.find("{node}") != std::string::npos) {
+    if (pattern.contains("{node}")) {
         if (const auto slot = slot_of(config, config.nodes[second]); slot == slot_of(config, config.nodes[first]))
             refuse("replication slot", slot, "", "give one of them another name, or postgres.slot a shorter pattern");
     } else if (!pattern.empty() && first == 1) {
@@ -407,14 +407,13 @@ void validate_network(Reader& reader, Network& network, Commands& commands) {
 void validate_virtual_address(Reader& reader, const Config& config, std::string& text) {
     boost::system::error_code invalid;
     const auto address = boost::asio::ip::make_address(text, invalid);
-    if (invalid || address.is_unspecified() || address.is_multicast() || address.is_loopback() ||
-        text.find('%') != std::string::npos)
+    if (invalid || address.is_unspecified() || address.is_multicast() || address.is_loopback() || text.contains('%'))
         return reader.fail("network.virtual_ip", toml_string(text) + " is not an address that a host can take",
                            "write an unused address of the nodes' subnet, without a prefix length: \"10.0.0.9\"");
 
     text = address.to_string();
     for (const auto& node : config.nodes)
-        if (std::ranges::count(node.conninfo.addresses(), text, &Address::host) > 0)
+        if (std::ranges::contains(node.conninfo.addresses(), text, &Address::host))
             reader.fail("network.virtual_ip", "is the address of node " + node.name.str(), "choose an unused address");
 }
 
@@ -422,7 +421,7 @@ void validate_virtual_address(Reader& reader, const Config& config, std::string&
 void validate_virtual_ip(Reader& reader, Config& config) {
     auto& text = config.network.virtual_ip;
     if (text.empty()) return;
-    if (text.find('=') == std::string::npos) return validate_virtual_address(reader, config, text);
+    if (!text.contains('=')) return validate_virtual_address(reader, config, text);
 
     auto addresses = parse_tags(text);
     if (!addresses)

@@ -57,8 +57,7 @@ std::string toml_string(std::string_view text) {
 
 std::string toml_readable(std::string_view text) {
     const bool needs_escapes = text.find_first_of("\"\\") != std::string_view::npos;
-    const bool literal_can =
-        text.find('\'') == std::string_view::npos && std::none_of(text.begin(), text.end(), is_control);
+    const bool literal_can = !text.contains('\'') && std::none_of(text.begin(), text.end(), is_control);
     return needs_escapes && literal_can ? fmt::format("'{}'", text) : toml_string(text);
 }
 

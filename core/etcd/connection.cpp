@@ -77,7 +77,7 @@ Answer<void> load_certificates(ssl::context& context, const config::Etcd& settin
 }
 
 HttpRequest http_request(const config::EtcdEndpoint& endpoint, const Request& request, const std::string& token) {
-    const bool is_v6 = endpoint.host.find(':') != std::string::npos;
+    const bool is_v6 = endpoint.host.contains(':');
     HttpRequest message{http::verb::post, "/v3/" + request.path, 11};
     message.set(http::field::host,
                 fmt::format("{}:{}", is_v6 ? "[" + endpoint.host + "]" : endpoint.host, endpoint.port));

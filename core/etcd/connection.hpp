@@ -15,7 +15,7 @@ struct Failure {
     std::string message;  // never a secret
     int code = 0;         // the gRPC status, if etcd has answered
 
-    bool mentions(std::string_view text) const { return message.find(text) != std::string::npos; }
+    bool mentions(std::string_view text) const { return message.contains(text); }
 };
 
 // Begins the message if the member has closed the connection instead of answering.

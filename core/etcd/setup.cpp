@@ -94,7 +94,7 @@ bool may_be_added(const std::string& url, const config::Etcd& settings) {
     if (!endpoint || !first || endpoint->uses_tls != first->uses_tls) return false;
 
     constexpr std::array<std::string_view, 5> this_host{"localhost", "127.0.0.1", "::1", "0.0.0.0", "::"};
-    return std::ranges::count(this_host, endpoint->host) == 0;
+    return !std::ranges::contains(this_host, endpoint->host);
 }
 
 // Whether this is the etcd that has the lease `marker`; the first call creates one, without keys. Cluster IDs would not

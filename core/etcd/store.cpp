@@ -215,7 +215,7 @@ asio::awaitable<std::string> Store::alarm(BootTime deadline) {
     // "memberID:123 alarm:NOSPACE "
     const auto errors = response->body["errors"].dump();
     for (const char* alarm : {"NOSPACE", "CORRUPT"})
-        if (errors.find(alarm) != std::string::npos) co_return alarm;
+        if (errors.contains(alarm)) co_return alarm;
     co_return "";
 }
 

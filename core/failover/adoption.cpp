@@ -38,7 +38,7 @@ std::optional<Promise> tagged_promise(const Observation& standby, const Policy& 
 
     // An agent of an earlier release leaves the tag in place when it follows another node.
     const Promise promise{tagged_term(*standby.primary_conninfo), upstream->name};
-    if (standby.primary_conninfo->find(promise_tag(promise)) == std::string::npos) return std::nullopt;
+    if (!standby.primary_conninfo->contains(promise_tag(promise))) return std::nullopt;
     return promise;
 }
 

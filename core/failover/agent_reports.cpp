@@ -110,7 +110,7 @@ bool is_logged_in(const Observation& node, const Observation& voter, const View&
 
     const auto is_listed = [&](std::string_view key, std::ptrdiff_t place) {
         const auto list = fmt::format(",{},", status_value(all_messages(node, view), key));
-        return list.find(fmt::format(",{},", place)) != std::string::npos;
+        return list.contains(fmt::format(",{},", place));
     };
     const auto witness = std::ranges::find(view.witnesses, voter.node, &Observation::node);
     if (witness != view.witnesses.end()) return !is_listed(witnesses_key, witness - view.witnesses.begin());
@@ -173,7 +173,7 @@ std::string with_host_alerts(std::string message, const Alerts& alerts, const Vi
 }
 
 bool is_host_alert(AlertCode code) {
-    return std::ranges::count(host_alerts, code) > 0;
+    return std::ranges::contains(host_alerts, code);
 }
 
 bool is_critical_on_primary(AlertCode code) {
@@ -196,7 +196,7 @@ Alerts host_alerts_of(const Observation& node, const View& view) {
     for (const auto severity : {Severity::warning, Severity::notice}) {
         const auto reported = values_of(key_of(severity), messages);
         for (const auto code : host_alerts) {
-            if (std::ranges::count(reported, name_of(code)) == 0) continue;
+            if (!std::ranges::contains(reported, name_of(code))) continue;
 
             auto& alert = alerts.emplace_back(Alert{code, severity, node.node, {}});
             if (const auto text = status_value(messages, text_key(code)); !text.empty())

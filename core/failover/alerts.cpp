@@ -49,7 +49,7 @@ std::vector<Slot> slots_of(const Observation& node) {
 bool has_logical(const Observation& node, const std::string& name) {
     constexpr int first_that_keeps_them = 170000;
     const bool keeps_none = node.role == Role::standby && node.server_version.value_or(0) >= first_that_keeps_them &&
-                            node.primary_conninfo && node.primary_conninfo->find("dbname") == std::string::npos;
+                            node.primary_conninfo && !node.primary_conninfo->contains("dbname");
     const auto slots = slots_of(node);
     return !keeps_none &&
            std::ranges::any_of(slots, [&](const Slot& slot) { return !slot.physical && slot.name == name; });
@@ -310,7 +310,7 @@ class Assessment {
             // Without it nobody sees whether a standby has parted from a lost primary, which a promotion waits for.
             if (field == "primary_conninfo") severity = Severity::warning;
             add(fields, field);
-            if (wanted.find(grant) == std::string::npos) add(wanted, grant);
+            if (!wanted.contains(grant)) add(wanted, grant);
         }
         raise(AlertCode::missing_grant, severity, node.node, {{"fields", fields}, {"grant", wanted}});
     }
@@ -345,7 +345,7 @@ class Assessment {
             if (const auto held = held_by(primary->node); held + unknown < majority_of(policy_.voters()))
                 raise(AlertCode::primary_without_lease, Severity::warning, primary->node, {{"votes", held}, needed});
         const auto holder = lease_holder(view_, policy_);
-        if (holder && std::ranges::find(serving_, *holder, &Observation::node) == serving_.end())
+        if (holder && !std::ranges::contains(serving_, *holder, &Observation::node))
             raise(AlertCode::lease_without_primary, Severity::warning, holder, {{"votes", held_by(*holder)}, needed});
         const auto stranger = [&](const Observation& voter) {
             if (voter.reach == Reach::accepting && voter.vote && voter.vote->stranger)

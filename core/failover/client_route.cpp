@@ -40,7 +40,7 @@ std::optional<ClientRoute> client_route(const View& view, const Policy& policy) 
     // The agent of a new primary knows of its lease before its probes show the votes.
     const auto* local = view.local_node();
     const bool has_lease = view.lease && is_valid(*view.lease, policy, view.at);
-    if (has_lease && std::ranges::count(serving, local) > 0) return ClientRoute{local->node, local->asked_at, {}};
+    if (has_lease && std::ranges::contains(serving, local)) return ClientRoute{local->node, local->asked_at, {}};
     return std::nullopt;
 }
 

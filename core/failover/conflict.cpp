@@ -76,7 +76,7 @@ ConflictOutcome resolve_conflict(DecisionContext& context) {
 
     // Where the agents cannot know which primary has the clients, the operator decides.
     if (!state.promoted_itself) {
-        if (std::ranges::count(eligible, &local) == 0) return stay(Rule::conflict_unelected, local.node);
+        if (!std::ranges::contains(eligible, &local)) return stay(Rule::conflict_unelected, local.node);
         if (has_unknown_origin(*view.find(*stays), context)) return stay(Rule::conflict_unelected, stays);
     }
 

@@ -482,7 +482,7 @@ bool is_superseded(const DecisionContext& context) {
     const auto& record = state.sync_record;
     if (record && record->primary != local.node && term_of(local) && record->term > term_of(local)) return true;
     if (!state.by_promises) return false;
-    if (std::ranges::find(serving, &local) == serving.end()) return true;
+    if (!std::ranges::contains(serving, &local)) return true;
     if (lost_to_promises(local, view, policy) == 0) return false;
     const auto left = std::ranges::count_if(view.nodes, [&](const Observation& node) {
         return node.node != context.local.node && streams(node, context.local, context.policy);

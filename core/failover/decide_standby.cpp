@@ -273,7 +273,7 @@ void take_free_locks(DecisionContext& context, BootTime lost_at) {
 bool shows_missing_wal(const Reason& reason) {
     constexpr std::array rules{Rule::older_than_last_seen, Rule::other_mark, Rule::lag_over_max,
                                Rule::standbys_missing};
-    return std::ranges::count(rules, reason.rule) > 0;
+    return std::ranges::contains(rules, reason.rule);
 }
 
 // Its agent differs from this one in sync.strict, and finds it ineligible.
@@ -371,7 +371,7 @@ void decide_standby(DecisionContext& context) {
 
     const auto& primary = *context.serving.front();
     const auto cascading = cascading_standbys(primary, context.view, context.state, context.policy);
-    if (std::ranges::count(cascading, context.local.node) > 0) return cascade_from_target(context, *primary.switchover);
+    if (std::ranges::contains(cascading, context.local.node)) return cascade_from_target(context, *primary.switchover);
     follow_primary(context, primary);
 }
 

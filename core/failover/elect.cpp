@@ -294,7 +294,7 @@ std::optional<NodeName> keeper(std::vector<const Observation*> primaries, const 
     if (policy.keep == ConflictKeep::timeline && !keep_greatest(primaries, timeline)) return std::nullopt;
     if (!keep_greatest(primaries, size)) return std::nullopt;
     for (const auto& node : policy.nodes)
-        if (std::ranges::find(primaries, node.name, &Observation::node) != primaries.end()) return node.name;
+        if (std::ranges::contains(primaries, node.name, &Observation::node)) return node.name;
     return std::nullopt;
 }
 

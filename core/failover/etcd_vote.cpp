@@ -6,7 +6,7 @@ namespace pgcm::failover {
 namespace {
 
 bool is_of_a_member(const EtcdKey& key, const std::vector<NodeName>& nodes) {
-    return key.entry && std::ranges::count(nodes, key.entry->node) > 0;
+    return key.entry && std::ranges::contains(nodes, key.entry->node);
 }
 
 }  // namespace

@@ -48,8 +48,7 @@ bool wants(const Decision& decision, ActionKind kind) {
         return reason.rule == Rule::retry_later && !reason.facts.empty() &&
                reason.facts.front() == Fact{"action", std::string{name_of(kind)}};
     };
-    return std::ranges::count(decision.actions, kind, &Action::kind) > 0 ||
-           std::ranges::any_of(decision.reasons, waits);
+    return std::ranges::contains(decision.actions, kind, &Action::kind) || std::ranges::any_of(decision.reasons, waits);
 }
 
 // What `pgcm restart` or `pgcm rebuild` asks for.

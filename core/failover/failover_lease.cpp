@@ -21,7 +21,7 @@ const char* Failover::learn(const VoterReplied& reply, BootTime now, Output& out
         lease_->broken(voter, reply.trouble, now);
     if (!policy_.trust_refused) return nullptr;
     for (const auto& holder : lease_->worth_proving()) {
-        if (std::ranges::find(checking_, holder) != checking_.end()) continue;
+        if (std::ranges::contains(checking_, holder)) continue;
         checking_.push_back(holder);
         out.check_death.push_back(holder);
     }

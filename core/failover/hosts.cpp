@@ -47,7 +47,7 @@ Hosts all_hosts(const View& view) {
 
 bool has_shared_host(const View& view) {
     return !view.placement.hosts.empty() || std::ranges::any_of(view.voters(), [&](const Observation* voter) {
-        return std::ranges::count(view.placement.etcd, voter->node.str(), &EtcdMember::host) > 0;
+        return std::ranges::contains(view.placement.etcd, voter->node.str(), &EtcdMember::host);
     });
 }
 

@@ -13,7 +13,7 @@ namespace pgcm::failover {
 namespace {
 
 bool decides_to(const Decision& decision, ActionKind kind) {
-    return std::ranges::find(decision.actions, kind, &Action::kind) != decision.actions.end();
+    return std::ranges::contains(decision.actions, kind, &Action::kind);
 }
 
 // PROTOCOL.md, "Who may be primary": with a valid lease, and a guard that stops the server before the lease ends.
@@ -68,7 +68,7 @@ void assert_invariants(const View& view, const State& state, const Policy& polic
 
     // PROTOCOL.md, "Two nodes and a third vote".
     const bool stops_waiting =
-        std::ranges::count(decision.actions, Action{ActionKind::set_sync_names, view.local, ""}) > 0;
+        std::ranges::contains(decision.actions, Action{ActionKind::set_sync_names, view.local, ""});
     PGCM_ASSERT(!policy.sync_adaptive || !stops_waiting || will_lead_alone(state) ||
                 may_commit_alone(state, term_of(*view.local_node())));
 

@@ -22,7 +22,7 @@ std::vector<std::string> own_slots(const Observation& node) {
 }
 
 bool has_slot(const Observation& node, const std::string& name) {
-    return std::ranges::find(node.slots, name, &Slot::name) != node.slots.end();
+    return std::ranges::contains(node.slots, name, &Slot::name);
 }
 
 // Of the other nodes that stream from the primary.
@@ -112,11 +112,11 @@ void keep_slots_synced(DecisionContext& context, const Observation& primary) {
     // Of a former primary: in their place no copy can be made.
     std::string stale;
     for (const auto& name : own_slots(local))
-        if (std::ranges::find(theirs, name) != theirs.end()) add_name(stale, name);
+        if (std::ranges::contains(theirs, name)) add_name(stale, name);
     if (!*local.syncs_slots || !stale.empty()) {
         context.say(Rule::slots_not_synced, local.node, stale.empty() ? Facts{} : Facts{{"slots", stale}});
         context.act(ActionKind::sync_slots, local.node, stale);
-    } else if (local.primary_conninfo && local.primary_conninfo->find("dbname=") == std::string::npos) {
+    } else if (local.primary_conninfo && !local.primary_conninfo->contains("dbname=")) {
         context.say(Rule::slots_not_synced, local.node, {{"missing", "dbname"}});
         context.act(ActionKind::follow, primary.node);
     }

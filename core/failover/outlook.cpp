@@ -54,7 +54,7 @@ bool is_dependable(const Observation& node, const View& view) {
                                   disk_full,          binary_replaced,        wal_unarchived,      wal_diverged,
                                   archive_gap,        backup_failed,          hba_restored,        old_data_kept,
                                   not_routed};
-    const auto is_harmless = [&](const Alert& alert) { return std::ranges::count(harmless, alert.code) > 0; };
+    const auto is_harmless = [&](const Alert& alert) { return std::ranges::contains(harmless, alert.code); };
     return node.sqlstate.empty() && std::ranges::all_of(host_alerts_of(node, view), is_harmless);
 }
 
@@ -67,19 +67,19 @@ bool runs_operation(const Observation& primary, const View& view) {
 }
 
 bool can_replicate(const Observation& node, const View& view) {
-    return std::ranges::count(host_alerts_of(node, view), AlertCode::replication_refused, &Alert::code) == 0;
+    return !std::ranges::contains(host_alerts_of(node, view), AlertCode::replication_refused, &Alert::code);
 }
 
 // A standby that does not stream under its node's name may be any of the listed ones.
 bool may_be_listed(const Observation& standby, const Observation& primary, const SyncSet& set) {
     const auto name = boost::to_lower_copy(application_name(standby.node), std::locale::classic());
-    return set.all || std::ranges::count(set.names, name) > 0 || !is_named(standby, primary);
+    return set.all || std::ranges::contains(set.names, name) || !is_named(standby, primary);
 }
 
 // It could not do its part in a failover.
 bool is_impaired(const Observation& voter, const Observation& primary, const View& view, const Policy& policy) {
     if (voter.reach != Reach::accepting) return true;
-    if (std::ranges::count(policy.nodes, voter.node, &NodePolicy::name) == 0) return false;
+    if (!std::ranges::contains(policy.nodes, voter.node, &NodePolicy::name)) return false;
 
     const auto misses = [&](const Observation* other) {
         return other->reach == Reach::accepting && !is_logged_in(voter, *other, view);

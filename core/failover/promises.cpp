@@ -43,7 +43,7 @@ Term term_asked_by(const NodeName& node, const Word& word) {
 }  // namespace
 
 bool hides_upstream(const Observation& standby) {
-    return std::ranges::find(standby.missing, "primary_conninfo", &Missing::field) != standby.missing.end();
+    return std::ranges::contains(standby.missing, "primary_conninfo", &Missing::field);
 }
 
 std::optional<bool> can_promise(const View& view, const Policy& policy) {

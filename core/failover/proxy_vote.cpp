@@ -141,7 +141,7 @@ std::optional<BootTime> ProxyRequests::answered_by(const NodeName& voter, const 
     if (node == nullptr || node->reach == Reach::accepting || voter == view.local) return std::nullopt;
 
     const auto vote = word_of(voter, view, policy).value_or(Word{}).proxy_vote;
-    if (!vote || vote->to != view.local || std::ranges::count(made_, vote->request) == 0) return std::nullopt;
+    if (!vote || vote->to != view.local || !std::ranges::contains(made_, vote->request)) return std::nullopt;
     const BootTime asked_at{vote->request.at};
     return view.at < asked_at + policy.lease_ttl ? std::optional(asked_at) : std::nullopt;
 }

@@ -69,7 +69,7 @@ bool QuorumLease::is_renewing(BootTime now) const {
     const auto inherited = inherited_until();
     if (!inherited || now >= *inherited) return false;
     // Only the agent that loads that membership can renew such a vote, and it needs the time that is left.
-    if (std::ranges::count(locks_, newer_membership, &Lock::trouble) > 0) return false;
+    if (std::ranges::contains(locks_, newer_membership, &Lock::trouble)) return false;
     if (began_ && now - *began_ >= *inherited - now) return false;
     return std::ranges::any_of(locks_, [&](const Lock& lock) { return lock.inherited_until > now && !counts(lock); });
 }

@@ -89,7 +89,7 @@ Facts hba_difference(const Observation& standby, const Observation& primary) {
     for (const auto& [node, other] : {std::pair{&primary, &standby}, std::pair{&standby, &primary}}) {
         for (const auto& rule : *node->hba_rules) {
             const bool locks_out = rule.rejects == (node == &standby);
-            if (locks_out && std::ranges::count(*other->hba_rules, rule.hash, &HbaDigest::hash) == 0)
+            if (locks_out && !std::ranges::contains(*other->hba_rules, rule.hash, &HbaDigest::hash))
                 return {{"line", rule.line}, {"only_on", node->node.str()}};
         }
     }

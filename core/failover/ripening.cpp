@@ -122,7 +122,7 @@ bool QuorumLease::proof_would_do(const Lock& lock) const {
 std::vector<NodeName> QuorumLease::worth_proving() const {
     std::vector<NodeName> holders;
     for (const auto& lock : locks_)
-        if (proof_would_do(lock) && std::ranges::find(holders, lock.last_holder->node) == holders.end())
+        if (proof_would_do(lock) && !std::ranges::contains(holders, lock.last_holder->node))
             holders.push_back(lock.last_holder->node);
     return holders;
 }

@@ -144,13 +144,13 @@ void track_remedies(Remedies& known, const View& view, const Policy& policy) {
 
 bool is_server_fault(std::string_view sqlstate, std::string_view message) {
     // pgcm's own privileges. But with a path it is the kernel that denies access, in whatever language.
-    if (sqlstate == "42501") return message.find('/') != std::string_view::npos;
+    if (sqlstate == "42501") return message.contains('/');
     if (!sqlstate.empty())
         return std::ranges::none_of(excepted_sqlstates,
                                     [&](std::string_view code) { return sqlstate.starts_with(code); });
     if (message.empty()) return false;
     // libpq hides the postmaster's message if that comes in the place of the TLS handshake.
-    const auto mentions = [&](std::string_view words) { return message.find(words) != std::string_view::npos; };
+    const auto mentions = [&](std::string_view words) { return message.contains(words); };
     return mentions("error response during") || std::ranges::none_of(excepted_messages, mentions);
 }
 
@@ -177,7 +177,7 @@ bool is_agent_locked_out(const View& view) {
     if (!view.host || !view.host->service_fault || service_fault(view)) return false;
     const auto& fault = *view.host->service_fault;
     // A role at its connection limit, no right to connect, and a closed database share their codes with other errors.
-    const auto is_mentioned = [&](std::string_view words) { return fault.message.find(words) != std::string::npos; };
+    const auto is_mentioned = [&](std::string_view words) { return fault.message.contains(words); };
     constexpr std::array refusals{"connections for role", "denied for database", "not currently accepting connections"};
     return fault.sqlstate.empty() || fault.sqlstate.starts_with("28") || std::ranges::any_of(refusals, is_mentioned);
 }
@@ -185,7 +185,7 @@ bool is_agent_locked_out(const View& view) {
 bool reports_fault(const NodeName& node, const View& view, const Policy& policy) {
     constexpr std::array faults{Sickness::disk_hangs, Sickness::disk_unwritable, Sickness::no_login,
                                 Sickness::not_serving};
-    return std::ranges::count(faults, word_of(node, view, policy).value_or(Word{}).sick) > 0;
+    return std::ranges::contains(faults, word_of(node, view, policy).value_or(Word{}).sick);
 }
 
 milliseconds failed_start_timeout(const Policy& policy) {

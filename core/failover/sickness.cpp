@@ -84,7 +84,7 @@ bool is_stranded(const Observation& standby, const DecisionContext& context) {
 
     // Its agent has ended a stream that delivered nothing, and has failed to start another one.
     const auto alerts = host_alerts_of(standby, view);
-    return standby.detached && std::ranges::count(alerts, AlertCode::operation_failed, &Alert::code) > 0;
+    return standby.detached && std::ranges::contains(alerts, AlertCode::operation_failed, &Alert::code);
 }
 
 // A stranded standby cannot catch up, so it may lag by as much as in a failover.
@@ -94,7 +94,7 @@ bool could_take_over(const Observation& standby, const DecisionContext& context)
     std::erase_if(objections, [&](const Reason& reason) {
         constexpr std::array caused_by_lag{Rule::not_streaming, Rule::target_lags, Rule::slots_behind};
         const bool cannot_connect = !context.state.by_promises && reason.rule == Rule::agent_missing;
-        return cannot_connect || std::ranges::count(caused_by_lag, reason.rule) > 0;
+        return cannot_connect || std::ranges::contains(caused_by_lag, reason.rule);
     });
     const auto lag = bytes_between(position(standby).value_or(Lsn{}), local.written.value_or(Lsn{}));
     return objections.empty() && lag <= policy.max_lag_bytes.value_or(lag);

@@ -13,7 +13,7 @@ namespace pgcm::failover {
 static bool reports_alert(AlertCode code, const NodeName& node, const View& view) {
     const auto item = " alert=" + std::string{name_of(code)};
     return std::ranges::any_of(status_messages(node, view),
-                               [&](std::string_view message) { return message.find(item) != std::string_view::npos; });
+                               [&](std::string_view message) { return message.contains(item); });
 }
 
 bool has_other_libraries(const NodeName& node, const View& view) {

@@ -60,7 +60,7 @@ const Observation* best_standby(const DecisionContext& context) {
 
 bool serves(const Observation& source, const Observation& standby) {
     return source.replicas &&
-           std::ranges::count(*source.replicas, application_name(standby.node), &Replica::application_name) > 0;
+           std::ranges::contains(*source.replicas, application_name(standby.node), &Replica::application_name);
 }
 
 // The standby that the local one streams from on the same timeline. Their WAL was compared before that began.

@@ -22,7 +22,7 @@ bool is_system_error(std::string_view sqlstate) {
 }
 
 bool reports_shutdown(const Observation& node) {
-    return node.sqlstate == cannot_connect_now && node.message.find("is shutting down") != std::string::npos;
+    return node.sqlstate == cannot_connect_now && node.message.contains("is shutting down");
 }
 
 bool is_stream_stalled(const Observation& local, const Observation& primary, const View& view) {

@@ -42,7 +42,7 @@ std::vector<NodeName> cascading_standbys(const Observation& primary, const View&
     const auto staying = staying_standbys(primary, request->to, policy);
     std::vector<NodeName> cascading;
     for (const auto& node : view.nodes) {
-        if (std::ranges::count(staying, node.node) > 0) {
+        if (std::ranges::contains(staying, node.node)) {
             if (!can_be_synchronous(node, primary, policy)) return {};  // commits would block
             continue;
         }

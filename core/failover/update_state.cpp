@@ -178,7 +178,7 @@ void track_lockout(State& state, const View& view, const Policy& policy) {
     };
     if (policy.quorum != Quorum::any || policy.members == Edition{} || std::ranges::any_of(view.nodes, is_admitted))
         state.locked_out = false;
-    else if (std::ranges::count(view.nodes, invalid_authorization, &Observation::sqlstate) > 0)
+    else if (std::ranges::contains(view.nodes, invalid_authorization, &Observation::sqlstate))
         state.locked_out = true;
 }
 

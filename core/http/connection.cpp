@@ -189,7 +189,7 @@ Response Connection::answer_to(const Parser& parser, Received received) {
                           message[http::field::host]};
     const Known known{snapshot.get(),   clients_.clock.now(), &clients_.recent, clients_.security->token,
                       clients_.counted, clients_.names,       clients_.fleet};
-    const bool is_browser = request.accept.find("text/html") != std::string_view::npos;
+    const bool is_browser = request.accept.contains("text/html");
     if (!is_browser) clients_.publisher.checks().record(origin_.host, request.target, clients_.clock.now());
 
     Response response = answer(request, known);

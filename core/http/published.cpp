@@ -84,7 +84,7 @@ bool is_undisputed_primary(const TurnSnapshot& seen, const Observation& local, B
     if (!lease || lease->valid_until || lease->slept || lease->higher_term != 0) return false;
 
     const bool withholds_lease = lease->withheld_until > now;
-    const bool is_fenced = std::ranges::count(seen.decision.actions, ActionKind::fence, &Action::kind) > 0;
+    const bool is_fenced = std::ranges::contains(seen.decision.actions, ActionKind::fence, &Action::kind);
     return withholds_lease && !is_fenced && std::ranges::all_of(seen.view.nodes, [&](const Observation& node) {
                return &node == &local || (node.reach == Reach::accepting && node.role == Role::standby);
            });

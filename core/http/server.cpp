@@ -143,9 +143,9 @@ Result<void> HttpServer::Running::open(ListeningSockets& into, const std::string
 void HttpServer::Running::replace(ListeningSockets next, std::shared_ptr<const Security> security,
                                   std::vector<std::string> names) {
     for (const auto& socket : next)
-        if (std::ranges::count(sockets, socket) == 0) asio::co_spawn(io, accept_at(socket), end_alone);
+        if (!std::ranges::contains(sockets, socket)) asio::co_spawn(io, accept_at(socket), end_alone);
     for (const auto& socket : sockets)
-        if (std::ranges::count(next, socket) == 0) socket->close();
+        if (!std::ranges::contains(next, socket)) socket->close();
     sockets = std::move(next);
     clients.security = std::move(security);
     clients.names = std::move(names);
@@ -271,7 +271,7 @@ Result<void> HttpServer::reload(const std::vector<std::string>& addresses, const
         // Only this thread changes the list, through replace().
         ListeningSockets next, going;
         for (const auto& socket : running_->sockets) {
-            const bool stays = socket->configured.empty() || std::ranges::count(addresses, socket->configured) > 0;
+            const bool stays = socket->configured.empty() || std::ranges::contains(addresses, socket->configured);
             (stays ? next : going).push_back(socket);
         }
         for (const auto& address : addresses) {

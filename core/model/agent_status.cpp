@@ -23,7 +23,7 @@ std::string encode_status_text(std::string_view text, std::size_t most) {
     constexpr std::string_view reserved = "%+*|\\";
     std::string value;
     for (const char c : text) {
-        const bool is_plain = c >= ' ' && c <= '~' && reserved.find(c) == std::string_view::npos;
+        const bool is_plain = c >= ' ' && c <= '~' && !reserved.contains(c);
         const auto piece =
             is_plain ? std::string(1, c == ' ' ? '+' : c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
         if (value.size() + piece.size() > most) break;

@@ -29,7 +29,7 @@ std::string hint_for_instance(const std::string& hint, const std::string& instan
 
         adapted += word == "pgcm-watch" ? word + "@" + instance : word;
         const bool is_command = word == "pgcm" && separator == " " &&
-                                std::ranges::count(command_names, hint.substr(start, word_end(start) - start)) > 0;
+                                std::ranges::contains(command_names, hint.substr(start, word_end(start) - start));
         if (is_command) adapted += " -I " + instance;
         adapted += separator;
     }

@@ -45,7 +45,7 @@ struct Transition {
 
         // By the version without such a node, fewer promises suffice, and could miss the commits that it made.
         for (auto& node : policy.nodes)
-            if (node.name != primary && std::ranges::count(asynchronous, node.name) > 0) node.nofailover = true;
+            if (node.name != primary && std::ranges::contains(asynchronous, node.name)) node.nofailover = true;
     }
 };
 

@@ -94,14 +94,14 @@ bool other_system(const Observation& node, const std::optional<std::uint64_t>& i
 
 bool points_at(const Observation& standby, const NodePolicy& node) {
     if (!standby.upstream) return false;
-    return std::ranges::find(node.addresses, *standby.upstream) != node.addresses.end();
+    return std::ranges::contains(node.addresses, *standby.upstream);
 }
 
 bool receives_from(const Observation& standby, const NodePolicy& node) {
     const auto& receiver = standby.wal_receiver;
     if (!receiver || receiver->status != "streaming" || !receiver->sender_host || !receiver->sender_port) return false;
     const Address sender{*receiver->sender_host, *receiver->sender_port};
-    return std::ranges::find(node.addresses, sender) != node.addresses.end();
+    return std::ranges::contains(node.addresses, sender);
 }
 
 const NodePolicy* upstream_of(const Observation& standby, const Policy& policy) {
@@ -158,8 +158,7 @@ bool is_named(const Observation& standby, const Observation& primary) {
 
 bool can_be_synchronous(const Observation& standby, const Observation& primary, const Policy& policy) {
     const bool lists = policy.sync_mode == SyncMode::quorum || policy.sync_mode == SyncMode::priority;
-    const bool hidden =
-        !primary.replicas || std::ranges::find(primary.missing, "replicas", &Missing::field) != primary.missing.end();
+    const bool hidden = !primary.replicas || std::ranges::contains(primary.missing, "replicas", &Missing::field);
     return streams(standby, primary, policy) && (!lists || hidden || is_named(standby, primary));
 }
 
@@ -248,7 +247,7 @@ bool is_being_promoted(const Observation& node) {
 }
 
 bool has_session(const Observation& node, const std::string& name) {
-    return node.sessions && std::ranges::find(*node.sessions, name) != node.sessions->end();
+    return node.sessions && std::ranges::contains(*node.sessions, name);
 }
 
 }  // namespace pgcm

@@ -98,7 +98,7 @@ asio::awaitable<NetworkSeen> ask_command(const Command& command, milliseconds ti
     const auto outcome = co_await pgcm::run(std::move(invocation));
     if (!outcome) co_return NetworkSeen{Network::unknown, outcome.error().what};
     if (outcome->timed_out) co_return NetworkSeen{Network::unknown, "the network command did not end in time"};
-    const bool up = command.expect.empty() ? outcome->ok() : outcome->output.find(command.expect) != std::string::npos;
+    const bool up = command.expect.empty() ? outcome->ok() : outcome->output.contains(command.expect);
     co_return NetworkSeen{up ? Network::up : Network::down, "the network command says: " + outcome->last_words()};
 }
 

@@ -254,7 +254,7 @@ Observer::Observer(asio::any_io_executor executor, const config::Config& config,
       sees_all_(only.empty()),
       prober_(executor, resolver_, clock, targets(config, only, as), config.policy.probe_timeout) {
     auto votes = config::etcd_voters(config);
-    std::erase_if(votes, [&](const NodeName& name) { return !only.empty() && std::ranges::count(only, name) == 0; });
+    std::erase_if(votes, [&](const NodeName& name) { return !only.empty() && !std::ranges::contains(only, name); });
     if (!votes.empty()) prober_.add(std::make_unique<EtcdProbe>(executor, resolver_, clock, config, votes));
     if (sees_all_) prober_.add(std::make_unique<PlacementProbe>(config, resolver_, clock));
 }
@@ -271,7 +271,7 @@ asio::awaitable<void> Observer::look(bool with_inventory) {
 
 asio::awaitable<void> Observer::confirm(bool with_inventory, BootTime until, nanoseconds first_probe) {
     while (clock_.now() < until &&
-           std::ranges::count(prober_.nodes(config_.local), Reach::stalled, &Observation::reach) > 0)
+           std::ranges::contains(prober_.nodes(config_.local), Reach::stalled, &Observation::reach))
         co_await prober_.look_once(with_inventory);
 
     // An agent that reloads needs several logins in a row, each as slow as this command's. A node that does not answer

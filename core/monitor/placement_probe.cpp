@@ -15,7 +15,7 @@ constexpr const char* this_host = "";
 // Every host has these, so they tell nothing. A cluster that uses them is a trial on one machine.
 bool is_anywhere(const std::string& host) {
     constexpr std::array<std::string_view, 6> names{"", "localhost", "127.0.0.1", "::1", "0.0.0.0", "::"};
-    return host.starts_with('/') || host.starts_with('@') || std::ranges::count(names, host) > 0;
+    return host.starts_with('/') || host.starts_with('@') || std::ranges::contains(names, host);
 }
 
 bool is_own_address(const asio::any_io_executor& executor, const std::string& text) {
@@ -95,7 +95,7 @@ asio::awaitable<void> PlacementProbe::observe() {
         const bool has_started = !member.client_urls.empty();
         const auto& url = (has_started ? member.client_urls : member.peer_urls).front();
         const auto host = hosts.add(url, names_of(addresses_of(member.client_urls, member.peer_urls)));
-        is_shared_ = is_shared_ || std::ranges::count(config_.policy.voter_names(), host, &NodeName::str) > 0;
+        is_shared_ = is_shared_ || std::ranges::contains(config_.policy.voter_names(), host, &NodeName::str);
         found.etcd.push_back({host, !endpoint_of(member).empty(), !has_started});
     }
     // Elsewhere no member is lost together with a voter, and one that is silent would only delay each command.
@@ -168,7 +168,7 @@ std::string PlacementProbe::endpoint_of(const etcd::Member& member) const {
     for (const auto& url : config_.lease.etcd.endpoints) {
         const auto listed = addresses_of({url});
         if (overlap(names_of(listed), names_of(advertised)) &&
-            std::ranges::count(advertised, listed.front().port, &Address::port) > 0)
+            std::ranges::contains(advertised, listed.front().port, &Address::port))
             return url;
     }
     return {};

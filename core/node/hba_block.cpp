@@ -59,7 +59,7 @@ NodeHosts wanted_hba_entries(const HbaBlock& block, const NodeHosts& old_entries
         const auto addresses = ip_addresses_of(host);
         if (addresses.empty()) unresolved.insert(hba_label(node));
         for (const auto& address : addresses)
-            entries.emplace(hba_label(node), address + (address.find(':') == std::string::npos ? "/32" : "/128"));
+            entries.emplace(hba_label(node), address + (address.contains(':') ? "/128" : "/32"));
     }
     for (const auto& entry : old_entries)
         if (block.keeps_old_entries || unresolved.contains(entry.first)) entries.insert(entry);
@@ -142,7 +142,7 @@ HbaMarkers find_hba_markers(std::string_view text) {
 }
 
 bool has_hba_block(const std::string& text) {
-    return find_hba_markers(text).begin || text.find(unrestricted_hba_block) != std::string::npos;
+    return find_hba_markers(text).begin || text.contains(unrestricted_hba_block);
 }
 
 std::string without_own_hba_entries(const std::string& text) {

@@ -179,7 +179,7 @@ class LocalExecutor final : public ActionExecutor {
                                       local_node_.peer_slots(false), false};
         const auto* there = view.find(*action.node);
         if (there != nullptr) {
-            request.slot_exists = std::ranges::count(there->idle_slots, request.slot) > 0;
+            request.slot_exists = std::ranges::contains(there->idle_slots, request.slot);
             request.round_trip = to_ms(there->took);
         }
         if (action.value == failover::has_no_less) co_return told(co_await server::turn_to(site, std::move(request)));

@@ -48,7 +48,7 @@ class MoveChecker {
             checks_.push_back({move, MoveVerdict::unproven, local ? "" : "the local server: " + local.error().what});
             if (local) co_await check_server(checks_.back(), *local);
         }
-        if (std::ranges::count(checks_, MoveVerdict::verified, &MoveCheck::verdict) == 0) co_return checks_;
+        if (!std::ranges::contains(checks_, MoveVerdict::verified, &MoveCheck::verdict)) co_return checks_;
 
         // A node whose move is held back keeps its old address, which can hold back a further move.
         std::set<NodeName> compared;

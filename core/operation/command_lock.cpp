@@ -18,7 +18,7 @@ config::Config with_lock_timeout(config::Config config) {
 }
 
 bool has_server(const View& view, Reach reach) {
-    return std::ranges::count(view.servers(), reach, &Observation::reach) > 0;
+    return std::ranges::contains(view.servers(), reach, &Observation::reach);
 }
 
 std::unexpected<Error> held_by(const std::string& session) {

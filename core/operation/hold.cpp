@@ -82,7 +82,7 @@ Result<void> HoldCoordinator::hold_own_agent() {
 
 Result<void> HoldCoordinator::check_nobody_left() {
     for (const auto* other : cluster_.probe().servers()) {
-        const bool is_released = std::ranges::count(participants_, other->node) > 0 && has_acting_agent(*other);
+        const bool is_released = std::ranges::contains(participants_, other->node) && has_acting_agent(*other);
         if (is_released || (other != &local() && accepts_as(Role::primary, *other)))
             return fail(
                 ErrorCode::refused,

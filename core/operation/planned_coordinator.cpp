@@ -18,7 +18,7 @@ std::ptrdiff_t completed_steps(const PlannedOperation& operation) {
 }
 
 bool has_running_step(const PlannedOperation& operation) {
-    return std::ranges::count(operation.steps, StepState::running, &PlannedStep::state) > 0;
+    return std::ranges::contains(operation.steps, StepState::running, &PlannedStep::state);
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ std::unexpected<Error> no_primary(const View& view, std::string hint) {
     if (auto error = failed_login(view)) return fail(std::move(*error));
     // Neither new addresses nor a recovery help while an operation holds the agents.
     const auto unfinished = unfinished_operation(view);
-    if (unfinished && (view.planned || std::ranges::count(unfinished->facts, "abandon", &Fact::key) > 0)) {
+    if (unfinished && (view.planned || std::ranges::contains(unfinished->facts, "abandon", &Fact::key))) {
         hint = output::words(*unfinished);
     } else if (!failover::majority_responds(view)) {
         if (const auto* local = view.local_node(); local != nullptr && local->reach == Reach::accepting)

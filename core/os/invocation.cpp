@@ -153,8 +153,7 @@ std::string filled_shell(std::string_view text, const Placeholders& values) {
 std::string shell_quoted(std::string_view word) {
     constexpr std::string_view plain = "@%+=:,./-_";
     bool needs = word.empty();
-    for (const char c : word)
-        needs = needs || (std::isalnum(static_cast<unsigned char>(c)) == 0 && plain.find(c) == std::string_view::npos);
+    for (const char c : word) needs = needs || (std::isalnum(static_cast<unsigned char>(c)) == 0 && !plain.contains(c));
     return needs ? "'" + in_single_quotes(word) + "'" : std::string{word};
 }
 

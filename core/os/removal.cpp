@@ -133,7 +133,7 @@ bool is_within(const std::string& path, const std::string& directory) {
 }
 
 bool is_mount_point(const std::string& path) {
-    return std::ranges::count(mount_points(), resolved_path(path)) > 0;
+    return std::ranges::contains(mount_points(), resolved_path(path));
 }
 
 }  // namespace pgcm

@@ -80,7 +80,7 @@ Json row_json(const FleetRow& row) {
 ClusterState FleetRow::state() const {
     if (error) return ClusterState::invalid;
     if (!probed) return ClusterState::unknown;
-    const bool is_paused = std::ranges::count(probed->alerts, AlertCode::paused, &Alert::code) > 0;
+    const bool is_paused = std::ranges::contains(probed->alerts, AlertCode::paused, &Alert::code);
     switch (probed->verdict) {
         case Verdict::healthy: return is_paused ? ClusterState::paused : ClusterState::healthy;
         case Verdict::degraded: return ClusterState::degraded;

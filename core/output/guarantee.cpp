@@ -167,7 +167,7 @@ Guarantee present_guarantee(const Observation& primary, const View& view, const 
     } else if (!fails_over_automatically(policy)) {
         text += "no automatic failover";
     } else {
-        const bool is_paused = std::ranges::count(of_primary.reasons, Rule::paused, &Reason::rule) > 0;
+        const bool is_paused = std::ranges::contains(of_primary.reasons, Rule::paused, &Reason::rule);
         text += is_paused ? "no failover until pgcm resume" : "no failover to rely on";
     }
 
@@ -185,7 +185,7 @@ Guarantee guarantee_of(const Policy& policy, int major_version) {
     Guarantee guarantee;
     guarantee.tolerated_failures = failover::configured_tolerance(policy);
     // Its members may be on the nodes' hosts, which only a probe shows.
-    if (std::ranges::count(policy.witnesses, first_etcd_voter, &NodeName::str) > 0)
+    if (std::ranges::contains(policy.witnesses, first_etcd_voter, &NodeName::str))
         guarantee.tolerated_failures =
             std::min(guarantee.tolerated_failures, std::max((static_cast<int>(policy.nodes.size()) - 1) / 2, 1));
     const auto loss = configured_loss_clause(policy);

@@ -73,7 +73,7 @@ std::string decision_text(const Decision& decision, const Style& style) {
     if (!decision.election) return out;
     auto election = *decision.election;
     std::erase_if(election.reasons, [&](const Reason& reason) {  // those are told already
-        return std::ranges::count(decision.reasons, reason) > 0;
+        return std::ranges::contains(decision.reasons, reason);
     });
     return out + "\n" + election_table(election, style);
 }
@@ -119,7 +119,7 @@ std::string replay_table(const std::vector<Replayed>& turns, const Style& style)
 bool is_shut_out(const View& view, Verdict verdict) {
     if (verdict != Verdict::no_primary || std::ranges::none_of(view.nodes, rejects_login)) return false;
     // Standbys that answer, and receive no WAL, show a real outage.
-    return std::ranges::count(view.nodes, Reach::accepting, &Observation::reach) == 0 ||
+    return !std::ranges::contains(view.nodes, Reach::accepting, &Observation::reach) ||
            std::ranges::any_of(view.nodes, [](const Observation& node) { return node.wal_receiver.has_value(); });
 }
 

@@ -187,7 +187,7 @@ void put_cluster(Writer& out, const View& view, const Alerts& all_alerts, Verdic
     std::vector<std::pair<AlertCode, std::string>> told;
     for (const auto& alert : alerts) {
         std::pair<AlertCode, std::string> key{alert.code, alert.node ? alert.node->str() : ""};
-        if (std::ranges::find(told, key) != told.end()) continue;
+        if (std::ranges::contains(told, key)) continue;
         out.sample(1, {{"code", name_of(alert.code)}, {"severity", name_of(alert.severity)}, {"node", key.second}});
         told.push_back(std::move(key));
     }

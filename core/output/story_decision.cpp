@@ -18,7 +18,7 @@ std::string line_of(const Fact& fact) {
     if (number != nullptr) return fmt::format("{} {}", fact.key, *number);
     if (const auto* yes = std::get_if<bool>(&fact.value)) return fmt::format("{} {}", fact.key, *yes ? "yes" : "no");
     const auto& text = std::get<std::string>(fact.value);
-    const bool plain = !text.empty() && text.find(' ') == std::string::npos && text != "*";
+    const bool plain = !text.empty() && !text.contains(' ') && text != "*";
     return plain ? fmt::format("{} {}", fact.key, text) : fmt::format("{} '{}'", fact.key, text);
 }
 

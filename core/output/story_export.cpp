@@ -50,7 +50,7 @@ class Line {
         return time ? add(key, *time - at) : *this;
     }
     std::string str() const { return text_ + "\n"; }
-    bool empty() const { return text_.find(' ') == std::string::npos; }
+    bool empty() const { return !text_.contains(' '); }
 
   private:
     static std::string text(const std::string& value) { return value; }
@@ -276,8 +276,7 @@ std::string untold(const JournalRecord& record) {
     if (!policy.copies.empty()) return "copies";
     if (std::ranges::any_of(view.nodes, [](const Observation& node) { return !node.failover_slots.empty(); }))
         return "logical replication";
-    if (std::ranges::find(decision.reasons, Rule::members_differ, &Reason::rule) != decision.reasons.end())
-        return "another configuration";
+    if (std::ranges::contains(decision.reasons, Rule::members_differ, &Reason::rule)) return "another configuration";
     if (state.sick_since || state.gave_way || decision.says.sick != Sickness::none) return "a sick node";
     const auto needs_agent_status = [](const Reason& reason) {
         return reason.rule == Rule::conflict_unelected || reason.rule == Rule::candidate_awaited;
@@ -291,7 +290,7 @@ std::string untold(const JournalRecord& record) {
     if (state.locked_out) return "a rejected login";
     if (state.rejoin_source) return "a running rejoin";
     for (const auto rule : {Rule::not_serving, Rule::replay_stalled, Rule::libraries_differ, Rule::not_routed})
-        if (std::ranges::count(decision.reasons, rule, &Reason::rule) > 0) return "a server that does not work";
+        if (std::ranges::contains(decision.reasons, rule, &Reason::rule)) return "a server that does not work";
     if (state.stream_stalled_since) return "a stalled stream";
     if (state.pause || (view.host && view.host->resumed)) return "a pause";
     for (const auto& node : view.nodes) {

@@ -8,8 +8,8 @@ namespace pgcm::output {
 namespace {
 
 std::string text_of(const Address& address) {
-    return address.host.find(':') == std::string::npos ? fmt::format("{}:{}", address.host, address.port)
-                                                       : fmt::format("[{}]:{}", address.host, address.port);
+    return address.host.contains(':') ? fmt::format("[{}]:{}", address.host, address.port)
+                                      : fmt::format("{}:{}", address.host, address.port);
 }
 
 // Where a standby's WAL comes from: its walreceiver's sender, else primary_conninfo.
@@ -51,7 +51,7 @@ std::string follows_text(const Observation& node, const NodeSummary& seen) {
     const auto source = source_of(node);
     if (!seen.follows && !source) {
         constexpr std::string_view hidden = "wal_receiver";
-        return std::ranges::find(node.missing, hidden, &Missing::field) == node.missing.end() ? "nobody" : "";
+        return std::ranges::contains(node.missing, hidden, &Missing::field) ? "" : "nobody";
     }
     auto name = printable(seen.follows ? seen.follows->str() : text_of(*source));
     if (seen.streaming) return name;

@@ -27,7 +27,7 @@ class TimelineBuilder {
     void add(const OperationEvent& event) {
         if (event.action == agent_event) return record(event.at, "agent", "the agent " + event.text);
         const auto kind = from_name<ActionKind>(event.action);
-        if (!event.step.empty() || !kind || std::ranges::count(major_actions, *kind) == 0) return;
+        if (!event.step.empty() || !kind || !std::ranges::contains(major_actions, *kind)) return;
         if (event.state == EventState::begins) {
             descriptions_[event.action] = event.text + (event.user.empty() ? "" : ", by " + event.user);
             return;

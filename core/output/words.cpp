@@ -510,7 +510,7 @@ static_assert(tells_all(rules));
 static_assert(tells_all(alerts));
 static_assert(tells_all(actions));
 static_assert(std::all_of(alerts.begin(), alerts.end(), [](const auto& alert) {
-    return alert.second.find(';') != std::string_view::npos;  // what to do stands after it
+    return alert.second.contains(';');  // what to do stands after it
 }));
 
 template <class E, std::size_t n>
@@ -520,13 +520,13 @@ std::string_view pattern_of(const std::array<Sentence<E>, n>& sentences, E which
 
 // Where a host answers, neither it nor the network is the matter.
 std::optional<std::string_view> special_advice(const Alert& alert) {
-    const auto has = [&](const Fact& fact) { return std::ranges::count(alert.facts, fact) > 0; };
+    const auto has = [&](const Fact& fact) { return std::ranges::contains(alert.facts, fact); };
     const auto has_reach = [&](Reach reach) { return has({"reach", std::string(name_of(reach))}); };
     if (has({"hosts_respond", true})) return "; their hosts respond, so see the other alerts for the cause";
     if (has({"login_failed", true}))
         return "; every server rejects this host's login, so the cluster may be healthy: check the password file here";
     if (has({"may_be_held", true})) return "; an unfinished operation may hold it: see `pgcm operation`";
-    if (std::ranges::count(alert.facts, "unready", &Fact::key) > 0)
+    if (std::ranges::contains(alert.facts, "unready", &Fact::key))
         return "; their copies are not usable yet: let the subscribers run, and check the standbys' wal_level and logs";
     if (has({"starting", true}))
         return "; it is starting: see its log, and check hot_standby there and, on the primary, for a transaction with "
@@ -538,7 +538,7 @@ std::optional<std::string_view> special_advice(const Alert& alert) {
     // Damage can look like anything, such as a wrong password or a start that does not end.
     constexpr auto too_many_connections = "53300";
     const bool may_be_damaged =
-        std::ranges::count(alert.facts, "sqlstate", &Fact::key) > 0 && !has({"sqlstate", too_many_connections});
+        std::ranges::contains(alert.facts, "sqlstate", &Fact::key) && !has({"sqlstate", too_many_connections});
     if (alert.code == AlertCode::node_unreachable && has_reach(Reach::rejecting) && may_be_damaged)
         return "; check its server log, and run `pgcm config check`, or `pgcm rebuild {node|NODE}` if it is a damaged "
                "standby";

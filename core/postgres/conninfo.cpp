@@ -30,9 +30,7 @@ std::string in_quotes(std::string_view value) {
 // libpq repeats parts of a string that it cannot parse; where that string holds a password, a part may be the
 // password's. What it quotes is hidden then, but for the lone "=" of its commonest message.
 std::string without_secrets(const std::string& message, std::string_view conninfo) {
-    const bool may_hold_one = conninfo.find("pass") != std::string_view::npos ||
-                              conninfo.find("PASS") != std::string_view::npos ||
-                              conninfo.find("://") != std::string_view::npos;
+    const bool may_hold_one = conninfo.contains("pass") || conninfo.contains("PASS") || conninfo.contains("://");
     if (!may_hold_one) return message;
     auto from = message.find('"');
     if (from != std::string::npos && message.compare(from, 3, "\"=\"") == 0) from = message.find('"', from + 3);
@@ -60,8 +58,7 @@ std::optional<std::uint16_t> parse_port(std::string_view text) {
 }
 
 Result<Conninfo> Conninfo::parse(std::string_view text) {
-    if (text.find('\0') != std::string_view::npos)
-        return fail(ErrorCode::usage, "a connection string holds a NUL character");
+    if (text.contains('\0')) return fail(ErrorCode::usage, "a connection string holds a NUL character");
     char* message = nullptr;
     const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options{
         PQconninfoParse(std::string{text}.c_str(), &message), &PQconninfoFree};

@@ -28,7 +28,7 @@ std::pair<std::string, std::string> split_sqlstate(const std::string& message) {
 
 bool mentions(const std::string& text, std::initializer_list<const char*> words) {
     for (const char* word : words)
-        if (text.find(word) != std::string::npos) return true;
+        if (text.contains(word)) return true;
     return false;
 }
 

@@ -48,7 +48,7 @@ Result<Resolver::Addresses> look_up(const std::string& host) {
         char text[NI_MAXHOST] = {};
         const auto length = static_cast<socklen_t>(entry->ai_addrlen);  // a size_t on Windows
         const int code = ::getnameinfo(entry->ai_addr, length, text, sizeof text, nullptr, 0, NI_NUMERICHOST);
-        if (code == 0 && std::ranges::count(addresses, std::string{text}) == 0) addresses.emplace_back(text);
+        if (code == 0 && !std::ranges::contains(addresses, std::string{text})) addresses.emplace_back(text);
     }
     ::freeaddrinfo(list);
     if (addresses.empty()) return fail("the name has no usable address");

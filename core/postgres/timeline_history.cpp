@@ -47,7 +47,7 @@ std::string without_unreached_timelines(std::string_view content) {
 
 bool was_ended_by_restore(std::string_view content, const TimelineSwitch& fork) {
     return std::ranges::any_of(lines_of_reached_timelines(content), [&](const HistoryLine& line) {
-        return line.fork == fork && line.reason.find(departure_prefix) != std::string::npos;
+        return line.fork == fork && line.reason.contains(departure_prefix);
     });
 }
 

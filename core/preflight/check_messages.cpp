@@ -250,14 +250,14 @@ std::string text_of(const Facts& facts, std::string_view key) {
 
 // Without the facts that only the remedy needs.
 Facts told_in(std::string_view pattern, Facts facts) {
-    std::erase_if(facts, [&](const Fact& fact) { return pattern.find("{" + fact.key) == std::string_view::npos; });
+    std::erase_if(facts, [&](const Fact& fact) { return !pattern.contains("{" + fact.key); });
     return facts;
 }
 
 // ALTER SYSTEM RESET changes only postgresql.auto.conf, and a standby keeps its target until it is restarted.
 Message recovery_target_message(const Facts& facts) {
     auto message = message_of(recovery_target_set);
-    const bool restart = std::ranges::count(facts, Fact{"restart", true}) != 0;
+    const bool restart = std::ranges::contains(facts, Fact{"restart", true});
     const auto file = text_of(facts, "file");
     if (file.empty() || file.ends_with("postgresql.auto.conf")) {
         if (restart) message.remedy = then_restart;
@@ -287,7 +287,7 @@ Message remedied(const CheckResult& result) {
         message.remedy = "correct the password of that role, or the passfile that postgres.replication_conninfo names";
     } else if (result.code == wal_not_kept && text_of(result.facts, "setting") == "wal_keep_segments") {
         message.sql = "ALTER SYSTEM SET wal_keep_segments = '64'";  // of 16 MiB: a GiB
-    } else if (result.code == slot_lost && std::ranges::count(result.facts, Fact{"ours", true}) == 0) {
+    } else if (result.code == slot_lost && !std::ranges::contains(result.facts, Fact{"ours", true})) {
         message.remedy = "pgcm does not manage this slot: its consumer must be initialized again";
         message.then_sql = "";
     } else if (result.code == connect_public && text_of(result.facts, "database") != "pgcm") {

@@ -99,7 +99,7 @@ class CheckupRun {
     // Once for all its votes, and not as a PostgreSQL server.
     void report_etcd_outage(const Observation& etcd, CheckResults& found) const {
         const auto votes = config::etcd_voters(config_);
-        std::erase_if(found, [&](const CheckResult& result) { return std::ranges::count(votes, result.node) > 0; });
+        std::erase_if(found, [&](const CheckResult& result) { return std::ranges::contains(votes, result.node); });
         found.push_back({FindingCode::etcd_endpoint,
                          config_.policy.quorum == Quorum::majority ? Severity::critical : Severity::warning,
                          {},

@@ -145,7 +145,7 @@ std::int64_t missing_slot_copies(const PreflightContext& context, const Observat
     if (serving.size() != 1 || context.policy.find(node.node)->nofailover) return 0;
     return std::ranges::count_if(serving.front()->slots, [&](const Slot& slot) {
         const bool is_copied = slot.physical && !slot.temporary && slot.wal_status != "lost";
-        return is_copied && !ours(context, slot.name) && std::ranges::count(node.slots, slot.name, &Slot::name) == 0;
+        return is_copied && !ours(context, slot.name) && !std::ranges::contains(node.slots, slot.name, &Slot::name);
     });
 }
 

@@ -9,7 +9,7 @@ namespace pgcm::preflight {
 namespace {
 
 bool listens_on(const std::string& listen_addresses, const std::string& address) {
-    const auto* wildcard = address.find(':') == std::string::npos ? "0.0.0.0" : "::";
+    const auto* wildcard = address.contains(':') ? "::" : "0.0.0.0";
     return std::ranges::any_of(postgres::split(listen_addresses, ','), [&](const std::string& item) {
         const auto listed = boost::trim_copy_if(item, [](char c) { return c == ' ' || c == '"'; });
         return listed == "*" || listed == wildcard || listed == address;

@@ -71,7 +71,7 @@ void check_activity_tracking(PreflightContext& context, const ServerAudit& serve
         const auto& writable = server.witness || context.reference == nullptr ? server : *context.reference;
         const CheckResult result{
             track_activities_off, warning, writable.node, {{"role", writable.role}, {"database", writable.database}}};
-        if (std::ranges::find(context.found, result) == context.found.end()) context.found.push_back(result);
+        if (!std::ranges::contains(context.found, result)) context.found.push_back(result);
     }
 
     const auto size = number(server, "track_activity_query_size");

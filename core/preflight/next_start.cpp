@@ -65,7 +65,7 @@ std::string enabled_server_unit(const ServerSettings& server) {
 
     const auto enabled = names_in("/etc/systemd/system/multi-user.target.wants").value_or(std::vector<std::string>{});
     const auto is_agent = [](const std::string& name) { return name.starts_with(watch_unit("")); };
-    return std::ranges::any_of(enabled, is_agent) && std::ranges::count(enabled, unit + ".service") > 0 ? unit : "";
+    return std::ranges::any_of(enabled, is_agent) && std::ranges::contains(enabled, unit + ".service") ? unit : "";
 }
 
 }  // namespace

@@ -278,9 +278,9 @@ asio::awaitable<Result<Process>> LocalServer::status(milliseconds timeout) {
     const auto outcome = co_await run(invocation);
     if (!outcome) co_return fail(outcome.error());
     if (outcome->timed_out) co_return Process::unknown;
-    const bool yes = command.expect.empty() ? outcome->ok()
-                                            : outcome->output.find(command.expect) != std::string::npos ||
-                                                  outcome->errors.find(command.expect) != std::string::npos;
+    const bool yes = command.expect.empty()
+                         ? outcome->ok()
+                         : outcome->output.contains(command.expect) || outcome->errors.contains(command.expect);
     co_return yes ? Process::running : Process::stopped;
 }
 

@@ -18,8 +18,8 @@ namespace {
 std::string start_failure(const std::string& log) {
     const auto is_routine = [](const std::string& line) {
         return line.empty() || line.starts_with("LOG:  starting ") || line.starts_with("LOG:  listening ") ||
-               line.starts_with("LOG:  database system ") || line.find("background worker") != std::string::npos ||
-               line.find("max_worker_processes") != std::string::npos;
+               line.starts_with("LOG:  database system ") || line.contains("background worker") ||
+               line.contains("max_worker_processes");
     };
     auto lines = postgres::split(log, '\n');
     std::erase_if(lines, is_routine);

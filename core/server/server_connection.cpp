@@ -133,7 +133,7 @@ Error to_error(const postgres::Failure& failure, std::string_view what, int serv
     auto error = to_error(failure, what);
     if (failure.sqlstate != insufficient_privilege) return error;
     error.hint = grant;
-    if (grant.find("PARAMETER") != grant.npos && server_version < first_with_grants_on_parameters)
+    if (grant.contains("PARAMETER") && server_version < first_with_grants_on_parameters)
         error.hint =
             "before PostgreSQL 15 this needs a superuser: ALTER ROLE ... SUPERUSER, or PostgreSQL 15 and " + error.hint;
     return error;

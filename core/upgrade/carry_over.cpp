@@ -250,7 +250,7 @@ Result<std::vector<std::string>> carry_over_configuration(const Copy& from, cons
     auto dropped = carry_over.drop_unknown_parameters();
     if (!dropped) return dropped;
     for (const auto& [name, value] : settings)
-        if (std::ranges::count(*dropped, name) > 0)
+        if (std::ranges::contains(*dropped, name))
             return fail(ErrorCode::refused, fmt::format("--set: PostgreSQL {} has no parameter {}", to.version, name));
     return carry_over.keep_build_defaults().transform([&] { return *dropped; });
 }

@@ -123,7 +123,7 @@ Result<void> check_binary_upgrade(const Copy& copy) {
     if (!copy.paths.config_file.empty()) invocation.argv.push_back("--config_file=" + copy.paths.config_file);
     const auto outcome = wait_for(invocation);
     if (!outcome) return fail(outcome.error());
-    if (outcome->ok() || outcome->errors.find(binary_upgrade_obstacle) == std::string::npos) return {};
+    if (outcome->ok() || !outcome->errors.contains(binary_upgrade_obstacle)) return {};
     return fail(
         ErrorCode::refused,
         fmt::format("before 17.6, PostgreSQL 17 does not start for pg_upgrade with a limit in {}",
@@ -189,7 +189,7 @@ Result<std::vector<std::string>> check_pg_upgrade(const Copy& from, const Copy& 
 std::string errors_in_log(const std::string& log) {
     std::vector<std::string> errors;
     for (const auto& line : postgres::split(log, '\n')) {
-        const auto has = [&](std::string_view part) { return line.find(part) != std::string::npos; };
+        const auto has = [&](std::string_view part) { return line.contains(part); };
         // "from TOC entry 215; 1259 16400 VIEW name owner" ends with the object.
         if (has("from TOC entry") || has(": error: ") || has("FATAL: ") || has("ERROR: ")) errors.push_back(line);
     }

@@ -186,9 +186,8 @@ class Rehearser {
     bool is_meant_to_change(const std::string& name) const {
         const auto& settings = given_.target.settings;
         const bool has_version = name == "cluster_name" || name == "external_pid_file";
-        return has_version || name == binary_upgrade_obstacle ||
-               std::ranges::count(check_.dropped_settings, name) > 0 ||
-               std::ranges::count(settings, name, &server::Parameters::value_type::first) > 0;
+        return has_version || name == binary_upgrade_obstacle || std::ranges::contains(check_.dropped_settings, name) ||
+               std::ranges::contains(settings, name, &server::Parameters::value_type::first);
     }
 
     // The values are left out of the error, because one may hold a password.

@@ -30,7 +30,7 @@ std::optional<FileStamp> stamp_of(const std::string& path) {
 std::optional<RelationStamps> stamps_of(const std::string& directory, const Paths& names) {
     RelationStamps stamps;
     for (const auto& name : names) {
-        if (name.find("_fsm") != std::string::npos) continue;
+        if (name.contains("_fsm")) continue;
         const auto stamp = stamp_of(fmt::format("{}/{}", directory, name));
         if (!stamp) return std::nullopt;
         if (stamp->size > 0) stamps[name] = *stamp;

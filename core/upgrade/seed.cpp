@@ -98,7 +98,7 @@ class SeedWriter {
             const auto relation = fmt::format("{}/{}", directory, number);
             // Of an unlogged relation, a standby has only the init fork.
             const auto init_fork = number + "_init";
-            const bool is_unlogged = std::ranges::count(files, init_fork) > 0;
+            const bool is_unlogged = std::ranges::contains(files, init_fork);
             const auto old_relation = fmt::format("{}/{}", old_directory, number);
             if (!is_unlogged && !proof_.is_unchanged(old_relation, in_new_copy(relation), files)) continue;
 
@@ -162,7 +162,7 @@ class ContentReader {
 // The seed comes from another host, and must not name a file outside of the server's own directories.
 bool is_server_path(const std::string& path) {
     const auto parts = postgres::split(path, '/');
-    const bool stays_inside = std::ranges::count(parts, "..") == 0;
+    const bool stays_inside = !std::ranges::contains(parts, "..");
     return path == "PG_VERSION" || (!parts.empty() && server::is_postgres_directory(parts[0]) && stays_inside);
 }
 

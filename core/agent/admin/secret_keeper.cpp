@@ -36,7 +36,7 @@ asio::awaitable<void> SecretKeeper::follow_if_due() {
         has_file_ = local && local->rotation;
     }
     const auto view = observer_.view();
-    const bool is_rejected = std::ranges::count(view.servers(), password_rejected, &Observation::sqlstate) > 0;
+    const bool is_rejected = std::ranges::contains(view.servers(), password_rejected, &Observation::sqlstate);
     if (!*has_file_ && !is_in_catalog_ && !is_rejected) co_return;
 
     // A new primary may lack the commit that changed the passwords.
@@ -85,7 +85,7 @@ asio::awaitable<Result<node::Fields>> SecretKeeper::follow() {
 }
 
 std::string SecretKeeper::obstacle() const {
-    if (!is_in_catalog_ || std::ranges::count(primaries_, config_.local) == 0) return {};
+    if (!is_in_catalog_ || !std::ranges::contains(primaries_, config_.local)) return {};
     if (stragglers_.empty()) return "if `pgcm rotate` was interrupted, run it again";
     return stragglers_.at(0) + " " + stragglers_.at(1);
 }

@@ -214,7 +214,7 @@ asio::awaitable<std::string> AdminService::test_logins(node::Fields nodes) {
     postgres::Session session(co_await asio::this_coro::executor, resolver_);
     node::Fields errors;
     for (const auto& node : config_.nodes) {
-        if (std::ranges::count(nodes, node.name.str()) == 0) continue;
+        if (!std::ranges::contains(nodes, node.name.str())) continue;
         std::vector<postgres::Conninfo> logins(1, config_.reach(node));
         if (node.name != config_.local) {
             logins.push_back(

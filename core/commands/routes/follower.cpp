@@ -127,7 +127,7 @@ class RouteFollower {
             // The primary may be a node that has joined while this host was down.
             const bool works =
                 trial.primary() ||
-                (!cluster_->primary() && std::ranges::count(seen.nodes, Reach::accepting, &Observation::reach) > 0);
+                (!cluster_->primary() && std::ranges::contains(seen.nodes, Reach::accepting, &Observation::reach));
             if (works)
                 return update_auth_file(files_.pgbouncer, *former, password).and_then([&](bool) {
                     return update_own_file(trial.config());

@@ -25,7 +25,7 @@ std::vector<std::string> haproxy_words(const std::string& line) {
 bool begins_server_section(const std::string& line) {
     const auto words = haproxy_words(line);
     const auto keywords = {"listen", "backend", "frontend", "defaults", "global", "peers", "ring"};
-    return !words.empty() && std::ranges::count(keywords, words.front()) > 0;
+    return !words.empty() && std::ranges::contains(keywords, words.front());
 }
 
 struct ServerLine {
@@ -137,7 +137,7 @@ class ServerEditor {
         HaproxyLines lines;
         for (const auto& member : config_.nodes) {
             const bool is_wanted = pool == HaproxyPool::standbys || member.can_lead();
-            if (!is_wanted || std::ranges::count(servers, &member, &ServerLine::node) > 0) continue;
+            if (!is_wanted || std::ranges::contains(servers, &member, &ServerLine::node)) continue;
 
             // It may be one of the servers that seem to be no member.
             const auto address = node::client_address(member);
@@ -165,7 +165,7 @@ std::optional<HaproxyPool> marked_pool(const HaproxyLines& section, const config
 std::string haproxy_name(std::string name, const std::vector<std::string>& taken) {
     std::ranges::replace_if(
         name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '-' && c != '.'; }, '_');
-    while (std::ranges::count(taken, name) > 0) name += fmt::format("_{}", taken.size() + 1);
+    while (std::ranges::contains(taken, name)) name += fmt::format("_{}", taken.size() + 1);
     return name;
 }
 

@@ -12,7 +12,7 @@
 namespace pgcm::config::patroni {
 
 std::string HostPort::str() const {
-    return host.find(':') == std::string::npos ? host + ":" + port : fmt::format("[{}]:{}", host, port);
+    return host.contains(':') ? fmt::format("[{}]:{}", host, port) : host + ":" + port;
 }
 
 HostPort host_and_port(Document& document, const std::string& key, std::string_view text, std::string default_port) {

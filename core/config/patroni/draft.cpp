@@ -38,7 +38,7 @@ void Draft::warn(std::string text, Weight weight) {
     const auto is_unfit = [is_valid](unsigned char c) { return c < 0x20 || c == 0x7F || (c > 0x7F && !is_valid); };
     std::ranges::replace_if(text, is_unfit, '?');
     auto& list = weight == Weight::loses_data ? losses_ : weight == Weight::cosmetic ? cosmetic_ : actions_;
-    if (std::ranges::count(list, text) == 0) list.push_back(std::move(text));
+    if (!std::ranges::contains(list, text)) list.push_back(std::move(text));
 }
 
 std::vector<std::string> Draft::warnings() const {

@@ -213,7 +213,7 @@ class Conversion {
         // Patroni splits the command into words and runs no shell. Without these characters, a shell does the same.
         const auto [document, key] = locate("postgresql.pre_promote");
         const auto command = document->peek(key);
-        const bool may_be_secret = boost::icontains(command, "pass") || command.find('@') != std::string::npos;
+        const bool may_be_secret = boost::icontains(command, "pass") || command.contains('@');
         draft_.section("[hooks]");
         if (!command.empty() && !may_be_secret && command.find_first_of("$`|&;<>(){}[]*?~#\n") == std::string::npos) {
             draft_.set_text("before_promote", document->text(key).value_or(""), "postgresql.pre_promote");

@@ -124,7 +124,7 @@ void convert_custom_tags(Document& node, Draft& draft) {
         if (const auto flag = parse_flag(value); flag && value.size() > 1) value = *flag ? "true" : "false";
 
         const auto item = name + "=" + value;
-        if (std::ranges::count(reserved, name) > 0 || parse_tags(item) != Tags{{name, value}}) continue;
+        if (std::ranges::contains(reserved, name) || parse_tags(item) != Tags{{name, value}}) continue;
         tags += (tags.empty() ? "" : ",") + item;
         (void)node.text(key);
     }

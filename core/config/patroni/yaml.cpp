@@ -143,7 +143,7 @@ class TreeBuilder final : public YAML::EventHandler {
 }  // namespace
 
 Result<Tree> parse_yaml(const std::string& text, std::string_view name) {
-    if (text.find('\0') != std::string::npos)
+    if (text.contains('\0'))
         return fail(ErrorCode::usage, fmt::format("{}: not a text file", name), "specify Patroni's YAML file");
 
     // YAML also ends a line at a carriage return alone, which yaml-cpp 0.7 does not.

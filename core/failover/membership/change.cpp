@@ -108,7 +108,7 @@ MembershipChange::Instruction MembershipChange::store_when_safe(const View& view
 // An agent tries once, when it has loaded the version that proposes the witness.
 MembershipChange::Instruction MembershipChange::await_logins(const View& view, const Policy& policy) {
     const auto missing = std::ranges::find_if(
-        policy.nodes, [&](const NodePolicy& node) { return std::ranges::count(logins_, node.name) == 0; });
+        policy.nodes, [&](const NodePolicy& node) { return !std::ranges::contains(logins_, node.name); });
     if (missing == policy.nodes.end()) return finish_step();
     if (const auto why = against_change(view, policy); !why.empty()) return wait_for(why, view.at);
     if (track_clear_time(view.at) < 2 * (policy.scan_period + policy.probe_timeout)) return ReadWitnessLogins{};
@@ -205,7 +205,7 @@ MembershipChange::Instruction MembershipChange::finish_step() {
 std::optional<MembershipChange::RecordOnWitness> MembershipChange::pick_witness(const View& view) {
     if (!outdated_agent(view).empty()) return std::nullopt;
     for (const auto& witness : view.witnesses) {
-        if (witness.reach != Reach::accepting || std::ranges::count(waiting_.witnesses_tried, witness.node) > 0)
+        if (witness.reach != Reach::accepting || std::ranges::contains(waiting_.witnesses_tried, witness.node))
             continue;
         waiting_.witnesses_tried.push_back(witness.node);
         waiting_.clear_since.reset();

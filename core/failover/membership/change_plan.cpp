@@ -89,7 +89,7 @@ class ChangePlanner {
     void suspend_failover() {
         rules_.on_primary = rules_.on_standbys = SyncRules::of(current_);
         for (const auto& node : target_.nodes)
-            if (!node.nofailover && std::ranges::count(rules_.unpromotable, node.name) == 0)
+            if (!node.nofailover && !std::ranges::contains(rules_.unpromotable, node.name))
                 rules_.unpromotable.push_back(node.name);
         std::erase(rules_.unpromotable, request_.primary);
         steps_.push_back({ChangeStepKind::prepare, MembersVersion{MembersVersion::Base::current, rules_}});
@@ -203,7 +203,7 @@ bool tightens_commits(const ChangeRequest& request) {
 }
 
 std::vector<NodeName> names_without(std::vector<NodeName> names, const std::vector<NodeName>& others) {
-    std::erase_if(names, [&](const NodeName& name) { return std::ranges::count(others, name) > 0; });
+    std::erase_if(names, [&](const NodeName& name) { return std::ranges::contains(others, name); });
     return names;
 }
 

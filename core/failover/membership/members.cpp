@@ -150,7 +150,7 @@ LeaseRecord by_new_list(LeaseRecord record, const Policy& before, const Policy& 
 
     const auto voters = before.voter_names();
     auto added = after.voter_names();
-    std::erase_if(added, [&](const NodeName& name) { return std::ranges::find(voters, name) != voters.end(); });
+    std::erase_if(added, [&](const NodeName& name) { return std::ranges::contains(voters, name); });
     // The next change of the cluster's list waits until that lease is over; files may change at any time.
     if (after.members <= before.members) return record;
     if (added.size() != 1 || after.voters() != voters.size() + 1) return record;

@@ -56,7 +56,7 @@ std::optional<RecoveryRefusal> against_need(const View& view, const Survivors& s
     const auto& local = *view.local;
     const auto term = policy.members.term;
     const bool is_recovered_version = term != 0 && term % recovery_term_step == 0 && policy.members.number == 1;
-    const auto survives = [&](const Observation& node) { return std::ranges::count(survivors, &node) > 0; };
+    const auto survives = [&](const Observation& node) { return std::ranges::contains(survivors, &node); };
     const bool is_whole = policy.has_passive_members() ? std::ranges::all_of(view.nodes, survives)
                                                        : survivors.size() == view.servers().size();
     if (is_recovered_version && is_whole && !policy.is_passive(local))
@@ -101,7 +101,7 @@ std::vector<NodeName> active_after_takeover(const RecoveryPlan& plan, const View
     std::size_t voters = 0, voters_up = 0, leaders_up = 0;
     for (const auto& member : policy.site_members) {
         if (member.site != policy.find(*view.local)->site) continue;
-        const bool survives = std::ranges::count(plan.survivors, member.name) > 0;
+        const bool survives = std::ranges::contains(plan.survivors, member.name);
         whole_site.push_back(member.name);
         if (survives) survivors.push_back(member.name);
         if (!member.votes) continue;

@@ -22,7 +22,7 @@ boost::asio::awaitable<std::vector<std::string>> aliases_of(std::string host, po
 }
 
 bool lists_entry(const std::string& list, const std::string& name) {
-    return list.find("," + name + ",") != std::string::npos;
+    return list.contains("," + name + ",");
 }
 
 // The console does not tell an entry from a database of "*". If "*" follows, a later entry therefore shows only after
@@ -72,7 +72,7 @@ boost::asio::awaitable<std::vector<NodeName>> nodes_at(Address address, const co
 
 Result<void> check_pooler_files(const PoolerState& state, const config::Pooler& pooler, const config::Config& config) {
     for (const auto& node : config.nodes) {
-        if (!node.can_lead() || std::ranges::count(state.nodes, client_address(node)) > 0) continue;
+        if (!node.can_lead() || std::ranges::contains(state.nodes, client_address(node))) continue;
 
         std::string hint = pooler_files_hint;
         if (node.nofailover) hint += "; then allow its promotion: pgcm alter " + node.name.str() + " nofailover=false";

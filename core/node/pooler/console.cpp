@@ -186,7 +186,7 @@ PoolerConsole::Task<void> PoolerConsole::kill_stale_connections() {
     std::set<std::string> stale;
     for (auto& row : *servers) {
         const bool is_current =
-            current && std::ranges::count(*current, row["addr"]) > 0 && row["port"] == std::to_string(now->route.port);
+            current && std::ranges::contains(*current, row["addr"]) && row["port"] == std::to_string(now->route.port);
         const bool is_in_use = row["state"] == "active" || row["state"] == "tested";
         if (row["close_needed"] == "1" && is_in_use && !is_current) stale.insert(row["database"]);
     }

@@ -152,8 +152,7 @@ std::map<std::string, std::string> updated_route_files(const std::map<std::strin
     for (const auto& address : addresses) {
         // The file of a node that has left and come back lacks what the site has changed meanwhile.
         const auto name = route_file_name(address);
-        const bool is_current =
-            present.contains(name) && example->second.find(entry_target(address) + "\n") != std::string::npos;
+        const bool is_current = present.contains(name) && example->second.contains(entry_target(address) + "\n");
         files[name] = (is_current ? redirected_entries(present.at(name), address, address)
                                   : redirected_entries(example->second, model, address)) +
                       lists;

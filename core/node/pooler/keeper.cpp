@@ -223,7 +223,7 @@ PoolerKeeper::Task PoolerKeeper::tend(Tended& pooler) {
     // A pooler without node entries was restarted, and has not been taken over by another primary.
     if (state->nodes.empty()) pooler.agreed = false;
     if (!state->nodes.empty() && config_.local)
-        pooler.lacks_local_file = std::ranges::count(state->nodes, client_address(*config_.find(*config_.local))) == 0;
+        pooler.lacks_local_file = !std::ranges::contains(state->nodes, client_address(*config_.find(*config_.local)));
 
     const bool is_right =
         route_ && state->route == client_address(*config_.find(route_->primary)) && !state->nodes.empty();

@@ -26,7 +26,7 @@ constexpr std::string_view shutdown_unit = "pgcm-shutdown.service";
 std::string control_group(const std::filesystem::path& process) {
     std::ifstream file{process / "cgroup"};
     for (std::string line; std::getline(file, line);) {
-        const bool of_systemd = line.starts_with("0::") || line.find(":name=systemd:") != std::string::npos;
+        const bool of_systemd = line.starts_with("0::") || line.contains(":name=systemd:");
         const auto path = line.find('/');
         // A container on a host with both versions also lists the one that its systemd does not use. All processes are
         // in the root of that one, and would pass for members of one unit.

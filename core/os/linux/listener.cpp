@@ -101,7 +101,7 @@ struct Opener {
         sockaddr_un name{};
         name.sun_family = AF_UNIX;
         if (path.empty() || path.front() != '/') return no_address(address, "the path must be absolute");
-        if (path.find('\0') != std::string::npos) return no_address(address, "the path holds a zero byte");
+        if (path.contains('\0')) return no_address(address, "the path holds a zero byte");
         if (path.size() >= sizeof name.sun_path)
             return no_address(address, fmt::format("the path is longer than {} bytes", sizeof name.sun_path - 1));
         path.copy(name.sun_path, path.size());

@@ -55,7 +55,7 @@ std::vector<std::string> work_items_of(int pid) {
     // While restore_command runs, no segment is open. Other titles change with every connection.
     const auto arguments = read_proc_file(pid, "cmdline");
     const auto title = arguments.substr(0, arguments.find('\0'));
-    if (title.find(" recovering ") != title.npos || title.find(" waiting for ") != title.npos) files.push_back(title);
+    if (title.contains(" recovering ") || title.contains(" waiting for ")) files.push_back(title);
     return files;
 }
 

@@ -16,7 +16,7 @@ Paths running_data_directories() {
         if (!program.starts_with("postgres") && !program.starts_with("postmaster")) continue;
 
         const auto directory = std::filesystem::read_symlink(process / "cwd", error).string();
-        if (error || std::ranges::count(found, directory) > 0) continue;
+        if (error || std::ranges::contains(found, directory)) continue;
         // In a container, the same path is another directory.
         const bool is_visible = std::filesystem::equivalent(process / "cwd", directory, error);
         if (is_visible && exists(directory + "/PG_VERSION").value_or(false)) found.push_back(directory);

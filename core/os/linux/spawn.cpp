@@ -180,7 +180,7 @@ std::map<std::string, std::string> environment_of(const Invocation& invocation, 
 // The paths where the program may be.
 std::vector<std::string> candidates_for(const std::string& program,
                                         const std::map<std::string, std::string>& environment) {
-    if (program.find('/') != std::string::npos) return {program};
+    if (program.contains('/')) return {program};
     const auto path = environment.find("PATH");
     const bool given = path != environment.end() && !path->second.empty();
     std::istringstream folders{given ? path->second : "/usr/local/bin:/usr/bin:/bin"};
@@ -195,7 +195,7 @@ Result<Plan> plan_of(const Invocation& invocation) {
     if (invocation.argv.empty() || invocation.argv.front().empty())
         return fail(ErrorCode::usage, "there is no command to run");
     for (const auto& word : invocation.argv)
-        if (word.find('\0') != std::string::npos) return fail(ErrorCode::usage, "a command holds a NUL character");
+        if (word.contains('\0')) return fail(ErrorCode::usage, "a command holds a NUL character");
     auto identity = identity_of(invocation.run_as);
     if (!identity) return fail(identity.error());
     Plan plan;

@@ -105,7 +105,7 @@ Result<void> install_service(const std::string& name, const std::vector<std::str
     const auto all = manager();
     if (!all) return cannot("install", name);
     std::string line = '"' + own_program() + '"';
-    for (const auto& word : words) line += word.find(' ') == std::string::npos ? " " + word : " \"" + word + '"';
+    for (const auto& word : words) line += word.contains(' ') ? " \"" + word + '"' : " " + word;
     const Service service{::CreateServiceA(all.get(), name.c_str(), "pgcm: failover for PostgreSQL", SERVICE_ALL_ACCESS,
                                            SERVICE_WIN32_OWN_PROCESS, SERVICE_AUTO_START, SERVICE_ERROR_NORMAL,
                                            line.c_str(), nullptr, nullptr, nullptr, nullptr, nullptr)};

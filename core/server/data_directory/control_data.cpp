@@ -124,7 +124,7 @@ bool is_destroyed(const ControlData& data, std::string_view messages) {
     // The catalog version is a date and a digit. Like the system identifier, it has the same place in all versions.
     constexpr std::uint32_t oldest_catalog = 199'901'010, newest_catalog = 210'001'010;
     const auto catalog = data.catalog_version.value_or(0);
-    const bool has_wrong_checksum = messages.find("CRC checksum does not match") != std::string_view::npos;
+    const bool has_wrong_checksum = messages.contains("CRC checksum does not match");
     return has_wrong_checksum && (catalog < oldest_catalog || catalog > newest_catalog);
 }
 

@@ -39,7 +39,7 @@ std::vector<std::string> words_of_rule(const std::string& line) {
 
 std::vector<Inclusion> inclusions_in_authentication_rule(const std::string& line) {
     const auto words = words_of_rule(line);
-    if (words.size() == 2 && std::ranges::count(include_directives, words.front()) > 0)
+    if (words.size() == 2 && std::ranges::contains(include_directives, words.front()))
         return {{words.back(), words.front() == "include_if_exists"}};
 
     std::vector<Inclusion> lists;
@@ -53,7 +53,7 @@ void collect_inclusions(const std::string& file, FileSyntax syntax, Paths& found
 void add_inclusion(const std::filesystem::path& path, bool is_optional, FileSyntax syntax, Paths& found) {
     const auto resolved = resolved_path(path.string());
     const auto facts = pgcm::facts_of(resolved);
-    if ((!facts && !is_optional) || std::ranges::count(found, resolved) > 0) return;
+    if ((!facts && !is_optional) || std::ranges::contains(found, resolved)) return;
 
     found.push_back(resolved);
     if (facts && facts->kind == FileKind::regular) collect_inclusions(path.string(), syntax, found);

@@ -35,7 +35,7 @@ Result<bool> may_have_commits_after(const ServerFiles& place, const TimelineSwit
                                   {path, "--rmgr=Transaction", "--start=" + to_string(fork.end),
                                    "--timeline=" + to_string(fork.timeline), fmt::format("--limit={}", most_records)});
     dump.on_line = [&](std::string_view line) {
-        const auto has = [&](std::string_view text) { return line.find(text) != std::string_view::npos; };
+        const auto has = [&](std::string_view text) { return line.contains(text); };
         records += line.starts_with("rmgr:") ? 1 : 0;
         has_commit = has_commit || has("desc: COMMIT") || has("desc: PREPARE");
     };

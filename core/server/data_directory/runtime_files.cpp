@@ -39,7 +39,7 @@ bool is_reused_pid(int pid, const ServedDirectory& directory) {
     const auto name = process_name(pid);
     if (name.empty()) return false;
 
-    const bool may_be_postgres = name.find("postgres") != name.npos || name.find("postmaster") != name.npos;
+    const bool may_be_postgres = name.contains("postgres") || name.contains("postmaster");
     if (!may_be_postgres) return true;
     return base_name(program_of(pid)) == "postgres" && !is_server_process(pid, directory);
 }

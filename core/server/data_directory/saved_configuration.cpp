@@ -52,7 +52,7 @@ Result<std::vector<Kept>> configuration_in(const std::string& directory) {
 Result<void> write_set(const std::vector<Kept>& kept, const std::string& directory) {
     for (const auto& file : kept) {
         const auto path = directory + "/" + file.name;
-        if (file.name.find('/') != std::string::npos)
+        if (file.name.contains('/'))
             if (auto made = make_directory(parent_of(path)); !made) return made;
         if (auto written = write_file(path, file.text, file.ownership); !written) return written;
     }
@@ -60,7 +60,7 @@ Result<void> write_set(const std::vector<Kept>& kept, const std::string& directo
 }
 
 Result<void> install_set(const std::vector<Kept>& kept, const ServerFiles& place, const std::string& directory) {
-    const bool has_main_file = std::ranges::count(kept, "postgresql.conf", &Kept::name) > 0;
+    const bool has_main_file = std::ranges::contains(kept, "postgresql.conf", &Kept::name);
     return write_set(kept, directory).and_then([&] {
         return has_main_file ? Result<void>{} : restore_own_address(place.state_dir, directory);
     });

@@ -97,14 +97,14 @@ Result<bool> save_diverged_wal(const ServerFiles& place, const std::optional<Tim
 Result<void> register_saved_wal(const std::string& state_dir, const std::string& line) {
     const auto list = read_saved_wal_list(state_dir);
     if (!list) return fail(list.error());
-    if (list->find(line + "\n") != std::string::npos) return {};
+    if (list->contains(line + "\n")) return {};
     return write_file(state_dir + "/saved-wal", *list + line + "\n");
 }
 
 Result<bool> is_saved_wal_registered(const std::string& state_dir, const std::string& line) {
     const auto list = read_saved_wal_list(state_dir);
     if (!list) return fail(list.error());
-    return list->find(line + "\n") != std::string::npos;
+    return list->contains(line + "\n");
 }
 
 }  // namespace pgcm::server

@@ -15,8 +15,7 @@ namespace {
 constexpr const char* startup_process = "startup process (PID";
 
 bool begins_server_run(const std::string& line) {
-    return line.find("starting PostgreSQL") != std::string::npos ||
-           line.find("redirecting log output") != std::string::npos;
+    return line.contains("starting PostgreSQL") || line.contains("redirecting log output");
 }
 
 }  // namespace
@@ -26,7 +25,7 @@ std::string last_server_error(const std::string& log) {
     std::string error;
     bool after_error = false;
     for (std::string line; std::getline(lines, line);) {
-        const auto has = [&line](const char* text) { return line.find(text) != std::string::npos; };
+        const auto has = [&line](const char* text) { return line.contains(text); };
         if (std::exchange(after_error, false) && has("DETAIL:")) error += " " + line.substr(line.find("DETAIL:"));
         if (begins_server_run(line)) error.clear();
 
@@ -50,10 +49,10 @@ std::string exit_error(const std::string& log) {
         return {};
 
     const auto rest = log.substr(error_at);
-    const auto has = [&rest](const char* text) { return rest.find(text) != std::string::npos; };
+    const auto has = [&rest](const char* text) { return rest.contains(text); };
     // An invalid configuration file ends the postmaster before it logs anything else.
-    const bool has_exited = has("database system is shut down") || has(startup_process) ||
-                            error.find("configuration file") != std::string::npos;
+    const bool has_exited =
+        has("database system is shut down") || has(startup_process) || error.contains("configuration file");
     return has_exited && !has("shutdown request") && !has("ready to accept") ? error : "";
 }
 
@@ -62,7 +61,7 @@ std::string startup_failure(const std::string& log) {
     std::string failure;
     for (std::string line; std::getline(lines, line);) {
         if (begins_server_run(line)) failure.clear();
-        if (line.find(startup_process) != std::string::npos) failure = line;
+        if (line.contains(startup_process)) failure = line;
     }
     return failure;
 }

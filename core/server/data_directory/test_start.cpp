@@ -57,7 +57,7 @@ std::string ignored_change(const std::string& log, const SettingChanges& changes
     for (std::string line; std::getline(lines, line);) {
         const auto warning = line.find("WARNING:");
         for (const auto& [name, value] : changes.set) {
-            const bool is_of_library = name.find('.') != std::string::npos;
+            const bool is_of_library = name.contains('.');
             if (is_of_library && line.find('"' + name + '"', warning) != std::string::npos) return line.substr(warning);
         }
     }
@@ -161,13 +161,13 @@ class StartTest {
         const auto outcome = run_postgres(scratch.invocation({"--shared_buffers=1MB"}));
         if (!outcome) return fail(outcome.error());
         const auto& log = outcome->errors;
-        if (log.find("required WAL directory") != std::string::npos) return ignored_change(log, changes);
+        if (log.contains("required WAL directory")) return ignored_change(log, changes);
         // pg_control was copied while the server wrote it.
-        if (log.find("control file") != std::string::npos) return fail(outcome->last_words());
+        if (log.contains("control file")) return fail(outcome->last_words());
 
         const auto error = last_server_error(log);
         if (error.empty()) return outcome->last_words();
-        if (error.find("contains errors") == std::string::npos) return error;
+        if (!error.contains("contains errors")) return error;
 
         // Only the lines before it say which errors.
         const auto cause = std::min(log.find("LOG:  "), log.size());

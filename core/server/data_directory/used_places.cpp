@@ -42,7 +42,7 @@ bool is_tablespace_name(const std::string& name) {
 bool is_wal_name(std::string_view name) {
     constexpr auto others = std::to_array<std::string_view>(
         {"archive_status", "summaries", "RECOVERYXLOG", "RECOVERYHISTORY", "pgcm_fetched"});
-    if (std::ranges::count(others, name) > 0 || name.starts_with("xlogtemp.")) return true;
+    if (std::ranges::contains(others, name) || name.starts_with("xlogtemp.")) return true;
 
     for (const std::string_view suffix : {".pgcm-tmp", ".tmp", ".deleted", ".partial", ".history", ".backup"})
         if (name.ends_with(suffix)) name.remove_suffix(suffix.size());
@@ -105,7 +105,7 @@ bool is_postgres_directory(std::string_view name) {
         {"base", "global", "pg_commit_ts", "pg_dynshmem", "pg_logical", "pg_multixact", "pg_notify", "pg_replslot",
          "pg_serial", "pg_snapshots", "pg_stat", "pg_stat_tmp", "pg_subtrans", "pg_tblspc", "pg_twophase", "pg_wal",
          "pg_xact"});
-    return std::ranges::count(names, name) > 0;
+    return std::ranges::contains(names, name);
 }
 
 bool is_postgres_file(std::string_view name) {
@@ -113,7 +113,7 @@ bool is_postgres_file(std::string_view name) {
         std::to_array<std::string_view>({"PG_VERSION", "postgresql.auto.conf", "current_logfiles", "postmaster.pid",
                                          "postmaster.opts", "backup_label", "backup_label.old", "backup_manifest",
                                          "tablespace_map", "tablespace_map.old", "standby.signal", "recovery.signal"});
-    return std::ranges::count(names, name) > 0 || name.starts_with("pgsql_tmp");
+    return std::ranges::contains(names, name) || name.starts_with("pgsql_tmp");
 }
 
 bool is_configuration(const std::string& name) {

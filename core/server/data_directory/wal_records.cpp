@@ -59,7 +59,7 @@ bool breaks_off(const ServerFiles& place, Timeline timeline, Lsn from, Lsn befor
                                                 "--start=" + to_string(from), "--end=" + to_string(before)}));
     constexpr std::array signs{"error in WAL record at", "could not find file", "could not read from file"};
     return ended && !ended->ok() &&
-           std::ranges::any_of(signs, [&](const char* sign) { return ended->errors.find(sign) != std::string::npos; });
+           std::ranges::any_of(signs, [&](const char* sign) { return ended->errors.contains(sign); });
 }
 
 // pg_resetwal replaces all WAL by a checkpoint that has no predecessor.
@@ -69,7 +69,7 @@ bool was_reset(const ServerFiles& place, const ControlData& control) {
     bool is_first = false;
     const auto read = for_each_record(
         place, {"--limit=1", "--start=" + to_string(*control.checkpoint), "--timeline=" + to_string(*control.timeline)},
-        [&](std::string_view line) { is_first = line.find(", prev 0/00000000,") != std::string_view::npos; });
+        [&](std::string_view line) { is_first = line.contains(", prev 0/00000000,"); });
     return read && is_first;
 }
 
@@ -170,9 +170,9 @@ bool crashed_without_snapshot(const ServerFiles& place) {
         place,
         {"--rmgr=Standby", "--start=" + to_string(*control->redo), "--timeline=" + to_string(*control->timeline)},
         [&](std::string_view line) {
-            if (line.find("desc: RUNNING_XACTS") == std::string_view::npos) return;
+            if (!line.contains("desc: RUNNING_XACTS")) return;
             ++snapshots;
-            if (line.find("; subxid ov") != std::string_view::npos) ++overflowed;  // "ovf" before PostgreSQL 16
+            if (line.contains("; subxid ov")) ++overflowed;  // "ovf" before PostgreSQL 16
         });
     return read && snapshots > 0 && overflowed == snapshots;
 }

@@ -68,7 +68,7 @@ Detail Rejoin::copy_unsynced(std::string directory, bool in_place) {
     if (auto placed = co_await place_outside(in_place); !placed) co_return fail(placed.error());
     if (clones_by_ != RejoinMethod::basebackup) co_return co_await restore_backup(directory);
     auto done = co_await copy_server(directory);
-    const bool in_the_way = !done && done.error().what.find("not empty") != std::string::npos;
+    const bool in_the_way = !done && done.error().what.contains("not empty");
     if (done || !request_.copied || in_the_way || done.error().code == ErrorCode::interrupted) co_return done;
     request_.copied.reset();  // what a standby does not give, the primary does
     co_return co_await copy_server(directory);
@@ -265,7 +265,7 @@ Detail Rejoin::rehearse() {
     const auto made = co_await copy(settings().data_dir, true);
     cloned_ = made.has_value();
     if (cloned_) co_return "the directory was empty, so the clone is complete";
-    if (made.error().what.find("not empty") == std::string::npos) co_return fail(made.error());
+    if (!made.error().what.contains("not empty")) co_return fail(made.error());
     co_return "it can, once the old data is removed";
 }
 

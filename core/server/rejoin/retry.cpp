@@ -54,7 +54,7 @@ bool same_server_error(const std::string& failure, const std::string& other) {
 
 Error as_failed_copy(Error error, const std::string& last_failure) {
     // A lost connection or a killed program says nothing about the next attempt.
-    const auto mentions = [&error](const char* text) { return error.what.find(text) != std::string::npos; };
+    const auto mentions = [&error](const char* text) { return error.what.contains(text); };
     const bool transient = error.code != ErrorCode::failed || mentions("onnection") || mentions("SSL SYSCALL") ||
                            mentions("by signal") || mentions("terminated unexpectedly");
     if (transient || without_numbers(error.what) != without_numbers(last_failure)) return error;

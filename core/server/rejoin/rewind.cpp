@@ -192,7 +192,7 @@ Detail Rejoin::rewind() {
     if (outcome->ok()) co_return outcome->last_words();
     // It says so before it writes the first byte.
     untouched_ = outcome->exit_status > 0 && !outcome->timed_out && !outcome->truncated &&
-                 outcome->errors.find("need to copy") == std::string::npos;
+                 !outcome->errors.contains("need to copy");
     co_return fail(to_error(*outcome, invocation));
 }
 
