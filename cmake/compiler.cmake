@@ -11,3 +11,9 @@ endif()
 # The hosts that run pgcm have the runtime libraries of an older GCC. Loading libstdc++, with its thousands of symbols,
 # would also be most of what a short command costs.
 add_link_options(-static-libstdc++ -static-libgcc)
+
+# A libstdc++ that was configured for an old glibc, as conda-forge's is, times a condition variable by the wall clock. If
+# that were set back, the virtual IP address would expire before its renewal.
+if(NOT WIN32)
+    add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
+endif()
