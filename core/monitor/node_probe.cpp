@@ -153,7 +153,6 @@ asio::awaitable<postgres::Answer<void>> NodeProbe::ask_status(Observation& seen,
     std::string status;
     BootTime answered_at;
     for (bool asks = true; asks;) {
-        // A conditional inside co_await is destroyed twice by GCC 12.
         auto sql = settings_ ? session_.planned_once(status_sql_) : status_sql_;
         if (anew) sql.insert(0, settings_sql(target_.witness) + ";");
         const auto answer = co_await ask(std::move(sql), give_up_at);

@@ -72,7 +72,6 @@ class LocalExecutor final : public ActionExecutor {
             case ActionKind::fence: co_return fail("a fence has its own times");
             case ActionKind::detach: co_return co_await detach(site, action);
             case ActionKind::adopt: {
-                // Named: GCC 12 destroys a braced temporary among the arguments of an awaited call twice.
                 server::AdoptRequest request{*action.node, reach(*action.node), config_.find(site.node)->conninfo,
                                              slot_name(config_.server.slot, *action.node), action.value};
                 co_return told(co_await adopt(site, std::move(request)));

@@ -227,7 +227,7 @@ asio::awaitable<Result<OperationReport>> promote(Site& site, PromoteRequest requ
     const auto executor = co_await asio::this_coro::executor;
     if (!request.connection) request.connection = std::make_shared<ServerConnection>(executor, site);
     auto& local = *request.connection;
-    // Each takes a while, and nobody can write meanwhile. Named: GCC 12 destroys what is among the arguments twice.
+    // Each takes a while, and nobody can write meanwhile.
     using namespace asio::experimental::awaitable_operators;
     auto asked = local.get("query", "SELECT pg_catalog.pg_is_in_recovery()");
     auto written = runner.begin("promote");

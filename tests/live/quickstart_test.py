@@ -26,6 +26,8 @@ class Quickstart(KeepsLogs, unittest.TestCase):
         shutil.copytree(SOURCE, self.checkout,
                         ignore=lambda folder, _: ["build", ".git"] if Path(folder) == SOURCE else [])
         self.bin.mkdir()
+        for tool in ("c++", "cmake"):
+            (self.bin / tool).symlink_to(shutil.which(tool))
         self.tmp.mkdir()
         self.tmp.chmod(0o1777)
         self.as_user = []

@@ -31,8 +31,10 @@ def _build(commit, folder):
         raise unittest.SkipTest(f"release {commit} is not in the git history: {archived.err}")
     build = folder / "build/quick"
     run("tar", "-xf", folder / "source.tar", "-C", folder).expect(0)
-    run("cmake", "-S", folder, "--preset", "quick").expect(0)
-    run("cmake", "--build", build, "--target", "pgcm", seconds=3600).expect(0)
-    run("cpack", "--config", build / "CPackConfig.cmake", "-G", "DEB", "-B", build, seconds=180).expect(0)
+    run(SOURCE / ".ci/packages", "releases", seconds=600).expect(0)
+    debians = ("env", "--unset=CXX", "PATH=/usr/bin:/bin")  # the compiler and CMake that the release was built with
+    run(*debians, "cmake", "-S", folder, "--preset", "quick").expect(0)
+    run(*debians, "cmake", "--build", build, "--target", "pgcm", seconds=3600).expect(0)
+    run(*debians, "cpack", "--config", build / "CPackConfig.cmake", "-G", "DEB", "-B", build, seconds=180).expect(0)
     file, = build.glob("pgcm_*.deb")
     return file
