@@ -89,6 +89,7 @@ Result<int> run(const ElectArguments& arguments, const Options& options) {
         if (without) return show_without(*without, last.view, last.policy, options);
         if (!saved->journal) return show(last.view, state_for(last.view), last.policy, options);
         std::vector<output::Replayed> turns;
+        turns.reserve(saved->records.size());
         for (std::size_t i = 0; i < saved->records.size(); ++i)
             turns.push_back(replay_record(saved->records[i], saved->lines[i]));
         return show(turns, options);

@@ -28,6 +28,7 @@ VoterSessions::VoterSessions(asio::any_io_executor executor, const config::Confi
       clock_(clock),
       replied_(std::move(replied)) {
     std::vector<NodeName> nodes;
+    nodes.reserve(config_.nodes.size());
     for (const auto& node : config_.nodes) nodes.push_back(node.name);
     VoterTerms terms{*config_.local,           nodes,     config_.cluster, false, failover::idle_limit(config_.policy),
                      config_.policy.lease_ttl, looks_only};

@@ -53,7 +53,7 @@ Result<void> fetch_agent_configuration(InvitingCluster& cluster, const Conninfo&
     auto members = config::members_of(*sealed, {});
     // The new host will trust its file, so that gets only what the invitation allows of the stored membership.
     if (const auto stored = config::read_setting(stored_members))
-        members = config::parse(cluster.invitation.toml, "the invitation", {}, false, *stored)
+        members = config::parse(cluster.invitation.toml, "the invitation", {}, false, stored)
                       .and_then([&](const config::Config& allowed) { return config::members_of(allowed, {}); });
     if (!members) return fail(members.error());
 

@@ -576,7 +576,7 @@ class Join {
         const auto status =
             program({own_program(), "--config", request_.config_file, "--json", "status"}, server_.owner);
         for (const auto deadline = clock.now() + 10s;; std::this_thread::sleep_for(500ms)) {
-            const auto missing = route_alert(wait_for(status).value_or(Outcome{}).output);
+            auto missing = route_alert(wait_for(status).value_or(Outcome{}).output);
             if (missing.empty() || clock.now() >= deadline) return missing;
         }
     }

@@ -251,6 +251,7 @@ class RecoverCommand {
     Task drop_slots() {
         if (config_.server.slot.empty()) co_return Result<void>{};
         std::vector<std::string> slots;
+        slots.reserve(next_.summary.plan.lost.size());
         for (const auto& lost : next_.summary.plan.lost) slots.push_back(slot_name(config_.server.slot, lost));
 
         for (auto& survivor : locked_survivors_) {

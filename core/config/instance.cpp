@@ -32,8 +32,8 @@ Result<void> check_instance_name(const std::string& instance) {
 
 Result<std::string> find_instance_file(const std::string& instance, const Environment& variables,
                                        const std::string& system_folder) {
-    const auto system_file = system_folder + "/" + instance + ".toml";
-    const auto own_file = instance_file_of_user(instance, variables);
+    auto system_file = system_folder + "/" + instance + ".toml";
+    auto own_file = instance_file_of_user(instance, variables);
     if (!own_file.empty() && pgcm::exists(own_file).value_or(true)) return own_file;
     if (pgcm::exists(system_file).value_or(true)) return system_file;
     return fail(ErrorCode::usage, fmt::format("this host has no instance {}: {} does not exist", instance, system_file),

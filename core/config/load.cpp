@@ -17,6 +17,7 @@ namespace {
 
 std::vector<SiteMember> site_members_of(const Config& config) {
     std::vector<SiteMember> members;
+    members.reserve(config.nodes.size() + config.witnesses.size());
     for (const auto& node : config.nodes)
         members.push_back({.name = node.name,
                            .site = node.site,

@@ -27,6 +27,7 @@ struct Voter {
 // Nodes first.
 std::vector<Voter> voters_of(const Config& config) {
     std::vector<Voter> voters;
+    voters.reserve(config.nodes.size() + config.witnesses.size());
     for (const auto& node : config.nodes) voters.push_back({"node", voters.size(), node.name, node.conninfo});
     for (const auto& witness : config.witnesses)
         voters.push_back({"witness", voters.size() - config.nodes.size(), witness.name, witness.conninfo});

@@ -37,7 +37,7 @@ std::optional<Promise> tagged_promise(const Observation& standby, const Policy& 
     if (!accepts_as(Role::standby, standby) || upstream == nullptr || !standby.primary_conninfo) return std::nullopt;
 
     // An agent of an earlier release leaves the tag in place when it follows another node.
-    const Promise promise{tagged_term(*standby.primary_conninfo), upstream->name};
+    Promise promise{tagged_term(*standby.primary_conninfo), upstream->name};
     if (!standby.primary_conninfo->contains(promise_tag(promise))) return std::nullopt;
     return promise;
 }

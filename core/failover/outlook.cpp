@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/algorithm/string/case_conv.hpp>
+#include <ranges>
 
 #include "failover/agent_reports.hpp"
 #include "failover/contact.hpp"
@@ -131,9 +132,8 @@ class LossAnalysis {
     }
 
     std::vector<const Observation*> nodes() const {
-        std::vector<const Observation*> all;
-        for (const auto& node : view_.nodes) all.push_back(&node);
-        return all;
+        const auto address = [](const Observation& node) { return &node; };
+        return view_.nodes | std::views::transform(address) | std::ranges::to<std::vector>();
     }
 
     // --- a standby or a witness is lost

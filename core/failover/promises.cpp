@@ -1,6 +1,7 @@
 #include "failover/promises.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include "failover/adoption.hpp"
 #include "failover/elect.hpp"
@@ -15,9 +16,7 @@ namespace {
 constexpr int first_with_reload = 130000;  // before, a standby ends its stream only by a restart (FACTS.md 36)
 
 std::vector<NodeName> all_nodes(const Policy& policy) {
-    std::vector<NodeName> names;
-    for (const auto& node : policy.nodes) names.push_back(node.name);
-    return names;
+    return policy.nodes | std::views::transform(&NodePolicy::name) | std::ranges::to<std::vector>();
 }
 
 // Of that term, to the local node, its own included.

@@ -187,7 +187,7 @@ SyncNames sync_names(const Observation& primary, const View& view, const State& 
         return keep(holds ? Rule::sync_strict_holds : Rule::sync_right);
     }
     if (const auto node = counts_on_more(primary, view, policy, current, wanted))
-        return {{}, {Rule::sync_count_not_known, *node, {{"names", current}, {"to", wanted}}}, {}};
+        return {{}, {Rule::sync_count_not_known, node, {{"names", current}, {"to", wanted}}}, {}};
     // Fewer than wanted: commits wait until this is over or the standbys are given up.
     const bool degrades = !policy.sync_strict && !current.empty() && (silent || std::ssize(streaming) < least);
     const auto give_up_at = state.unsynced_since.value_or(view.at) + policy.sync_degrade_after;

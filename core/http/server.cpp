@@ -178,7 +178,7 @@ void HttpServer::Running::begin_connection(Connection::Socket socket) {
         if (clients.open.empty()) timer.cancel();
         auto connection = std::make_shared<Connection>(std::move(socket), std::move(origin), clients);
         asio::co_spawn(io, connection->run(), [connection](const std::exception_ptr&) {});
-    } catch (const std::exception&) {
+    } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch)
         // No memory for this one: closed, as the destructors leave it.
     }
 }
@@ -213,7 +213,7 @@ void HttpServer::Running::run() noexcept {
         try {
             io.run();
             return;
-        } catch (...) {
+        } catch (...) {  // NOLINT(bugprone-empty-catch)
             // A handler threw for want of memory; what it belonged to is gone, the rest goes on.
         }
     }

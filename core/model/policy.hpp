@@ -117,6 +117,7 @@ struct Policy {
     // The nodes, then the witnesses, then the copies that vote.
     std::vector<NodeName> voter_names() const {
         std::vector<NodeName> names;
+        names.reserve(nodes.size() + witnesses.size());
         for (const auto& node : nodes) names.push_back(node.name);
         names.insert(names.end(), witnesses.begin(), witnesses.end());
         for (const auto& copy : copies)

@@ -43,7 +43,7 @@ const Observation& source_of(const NodePolicy& copy, const View& view, const Obs
                              const Policy& policy) {
     for (const auto* relay : relays_of(copy, view, primary, policy))
         if (copy.follows || streams(*relay, primary, policy)) return *relay;
-    return primary;
+    return primary;  // NOLINT(bugprone-return-const-ref-from-parameter): it is part of the view
 }
 
 }  // namespace pgcm

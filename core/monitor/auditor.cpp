@@ -194,6 +194,7 @@ asio::awaitable<std::vector<ServerAudit>> audit(std::vector<AuditedServer> audit
                                                 milliseconds timeout) {
     std::vector<ServerAudit> seen(audited.size());
     std::vector<asio::awaitable<void>> audits;
+    audits.reserve(audited.size());
     for (std::size_t i = 0; i < audited.size(); ++i)
         audits.push_back(audit_one(audited[i], resolver, timeout, seen[i]));
     co_await side_by_side(std::move(audits));

@@ -588,7 +588,7 @@ asio::awaitable<void> NodeProbe::rest(ScanSchedule scans) {
         if (!session_.connected()) co_return;
         if (first.index() == 1 && latest_.reach != Reach::stalled) co_await space_notifications();
         if (first.index() == 1 || !beat || kicked_) co_return;
-        co_await ask_between_looks({});
+        (void)co_await ask_between_looks({});
         if (!session_.connected()) co_return;
     }
 }

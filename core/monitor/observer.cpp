@@ -103,6 +103,7 @@ void Prober::add(std::unique_ptr<PlacementProbe> placement) {
 
 asio::awaitable<void> Prober::look_once(bool with_inventory) {
     std::vector<asio::awaitable<void>> looks;
+    looks.reserve(probes_.size());
     for (const auto& probe : probes_) looks.push_back(probe->observe(with_inventory));
     if (etcd_) looks.push_back(etcd_->observe());
     if (placement_) looks.push_back(placement_->observe());

@@ -164,6 +164,7 @@ Result<std::vector<std::string>> database_names(const HostServer& server) {
     return query_as_superuser(server, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY oid")
         .transform([](const postgres::Table& table) {
             std::vector<std::string> names;
+            names.reserve(table.rows.size());
             for (const auto& row : table.rows) names.push_back(row.at(0).value_or(""));
             return names;
         });

@@ -18,6 +18,7 @@ ordered_json time_json(const std::optional<WallTime>& time) {
 
 std::optional<WallTime> read_time(const ordered_json& value) {
     if (value.is_null()) return std::nullopt;
+    // NOLINTNEXTLINE(bugprone-optional-value-conversion): an invalid time must throw, not count as none
     return parse_time(value.get<std::string>()).value();
 }
 

@@ -179,7 +179,7 @@ class HandOver {
     asio::awaitable<void> give_up() {
         if (!kept_down_) co_return;
         const auto host = co_await site_.server.data().inspect(request_.patience);
-        if (host && host->process == Process::stopped) co_await site_.server.data().clear_signals();
+        if (host && host->process == Process::stopped) (void)co_await site_.server.data().clear_signals();
     }
 
     // As long as this session lives the target may promote itself.

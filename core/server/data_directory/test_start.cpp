@@ -165,7 +165,7 @@ class StartTest {
         // pg_control was copied while the server wrote it.
         if (log.contains("control file")) return fail(outcome->last_words());
 
-        const auto error = last_server_error(log);
+        auto error = last_server_error(log);
         if (error.empty()) return outcome->last_words();
         if (!error.contains("contains errors")) return error;
 

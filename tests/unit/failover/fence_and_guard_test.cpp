@@ -25,7 +25,7 @@ struct Primary : SteppedAgent {
     void answer(std::size_t voter, WallTime clock) {
         const auto found = std::ranges::find(asked, voter, &VoterRequest::voter);
         ASSERT_TRUE(found != asked.end());
-        const auto request = *found;
+        const auto request = std::move(*found);
         asked.erase(found);
         learn(VoterReplied{request, VoterAnswer{true, request.ask.term, false, {}, clock}, {}, now});
     }
