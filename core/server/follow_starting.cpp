@@ -1,5 +1,6 @@
 // follow() for a standby that admits no login until it gets more WAL. Files and signals take the place of SQL.
 #include <boost/asio/this_coro.hpp>
+#include <functional>
 
 #include "failover/decide.hpp"
 #include "server/alter_system.hpp"
@@ -68,7 +69,7 @@ class FollowStarting {
         const auto& clock = data().clock();
         RecoveryProgress recovery{data().directory(), clock};
         for (auto deadline = clock.now() + patience; clock.now() < deadline;) {
-            if (co_await (this->*check)()) co_return true;
+            if (co_await std::invoke(check, this)) co_return true;  // GCC 15 crashes on ->* here
             if (co_await recovery.advanced()) deadline = clock.now() + patience;
             co_await pause_for(poll_interval);
         }
