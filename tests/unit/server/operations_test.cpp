@@ -248,6 +248,8 @@ TEST_F(DetachTest, EndsAStreamWhileTheReplayIsBusyOrDelayed) {
     expect_follows(p2, p1);
     p2.ask("ALTER SYSTEM SET recovery_min_apply_delay = '1h'");
     p2.ask("SELECT pg_reload_conf()");
+    p2.wait_for("SHOW recovery_min_apply_delay", "1h");
+    p2.ask("SELECT 1");  // the postmaster accepts it only after it has signalled the startup process, too
     p1.ask("INSERT INTO t VALUES (8)");
     p2.wait_for("SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'", "RecoveryApplyDelay");
     expect_detached();
