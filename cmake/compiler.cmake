@@ -17,3 +17,9 @@ add_link_options(-static-libstdc++ -static-libgcc)
 if(NOT WIN32)
     add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
 endif()
+
+# ccache knows GCC only by its name. For a script named c++ it would reject each precompiled header of another checkout,
+# and so every file that includes one.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_LAUNCHER STREQUAL "ccache")
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_COMPILERTYPE=gcc ccache)
+endif()
