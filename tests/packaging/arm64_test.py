@@ -37,7 +37,7 @@ class Arm64(unittest.TestCase):
 
     def test_2_tests(self):
         told = must("ctest", "--test-dir", BUILD, "--parallel", 2, "-R", f"^({'|'.join(TESTS)})$")
-        self.assertIn(f"100% tests passed, 0 tests failed out of {len(TESTS)}", told)
+        self.assertIn(f"100% tests passed out of {len(TESTS)}", told)
 
 
 if __name__ == "__main__":
