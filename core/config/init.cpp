@@ -139,13 +139,14 @@ asio::awaitable<Finder::Answer> Finder::ask_standby(std::string host) {
     co_return ours ? Answer::ours : Answer::none;
 }
 
-// The standbys that stream from the session's server.
+// The standbys that stream from the session's server: no backup, and no session of pgcm.
 asio::awaitable<void> Finder::find_standbys(Session& primary) {
     const auto streams =
         co_await rows(primary,
                       "SELECT application_name, coalesce(client_hostname, pg_catalog.host(client_addr)),"
                       " usename FROM pg_catalog.pg_stat_replication WHERE application_name NOT IN "
-                      "('pg_basebackup', 'pg_receivewal') AND application_name NOT LIKE 'pgcm-clone/%' ORDER BY 1, 2");
+                      "('pg_basebackup', 'pg_receivewal') AND application_name NOT LIKE 'pgcm-clone/%'"
+                      " AND (application_name !~ '^pgcm($|[/ ]|-agent/)' OR flush_lsn IS NOT NULL) ORDER BY 1, 2");
     for (const auto& row : streams) {
         if (!row[2].value_or("").empty()) found_.replication_user = *row[2];
         const auto application = row[0].value_or("");

@@ -79,7 +79,8 @@ void keep_name(DecisionContext& context, const Observation& primary) {
     if (listed != replicas.end()) return;
     // The primary may have been looked at before this standby came back.
     const auto other = std::ranges::find_if(replicas, [&](const Replica& replica) {
-        return replica.state == "streaming" && !is_of_a_node(replica, context.policy);
+        return replica.state == "streaming" && !is_of_a_node(replica, context.policy) &&
+               !is_own_session(replica, context.policy);
     });
     if (other == replicas.end()) return;
     context.say(Rule::streams_by_other_name, local.node, {{"name", other->application_name}});

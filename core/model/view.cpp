@@ -37,7 +37,7 @@ std::ptrdiff_t misnamed(const Observation& primary, const Policy& policy) {
     return std::ranges::count_if(replicas, [&](const Replica& replica) {
         const auto& name = replica.application_name;
         const bool copies = name == "pg_basebackup" || name == "pg_receivewal" || name.starts_with("pgcm-");
-        return !copies && is_sending(replica) && !is_of_a_node(replica, policy);
+        return !copies && is_sending(replica) && !is_of_a_node(replica, policy) && !is_own_session(replica, policy);
     });
 }
 
@@ -147,6 +147,13 @@ bool streams(const Observation& standby, const Observation& primary, const Polic
 bool is_of_a_node(const Replica& replica, const Policy& policy) {
     const auto is_it = [&](const NodePolicy& node) { return application_name(node.name) == replica.application_name; };
     return std::ranges::any_of(policy.nodes, is_it) || std::ranges::any_of(policy.copies, is_it);
+}
+
+bool is_own_session(const Replica& replica, const Policy& policy) {
+    const auto& name = replica.application_name;
+    const auto first_word = std::string_view{name}.substr(0, name.find_first_of("/- "));
+    // A subscription or a standby may have such a name too, but reports what it has flushed.
+    return first_word == "pgcm" && !replica.flushed && !is_of_a_node(replica, policy);
 }
 
 bool is_named(const Observation& standby, const Observation& primary) {

@@ -89,6 +89,8 @@ bool streams(const Observation& standby, const Observation& primary, const Polic
 bool is_named(const Observation& standby, const Observation& primary);
 // Whether the replica is called as one of the cluster's nodes.
 bool is_of_a_node(const Replica& replica, const Policy& policy);
+// A replication session in which an agent or a command asks or reads WAL, as to compare it. It confirms no commit.
+bool is_own_session(const Replica& replica, const Policy& policy);
 // Whether a commit can be made to wait for the standby: it streams, and where nodes are listed, under its own name.
 bool can_be_synchronous(const Observation& standby, const Observation& primary, const Policy& policy);
 // Whether the primary still counts on a standby of the cluster that does not answer: a frozen one stays in

@@ -51,7 +51,8 @@ void check_names(PreflightContext& context, const Observation& primary) {
                                       [&](const Observation& node) { return is_misnamed(context, node, primary); });
     if (!set->all || misnamed) return;
     for (const auto& replica : primary.replicas.value_or(std::vector<Replica>{}))
-        if (replica.state == "streaming" && !is_standby(context, replica.application_name))
+        if (replica.state == "streaming" && !is_standby(context, replica.application_name) &&
+            !is_own_session(replica, context.policy))
             context.raise(sync_star_stranger, warning, primary.node, {{"name", replica.application_name}});
 }
 

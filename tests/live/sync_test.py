@@ -1,5 +1,12 @@
 #!/usr/bin/python3
 """synchronous_standby_names follows the standbys, and a writing client never hangs for long."""
+import re
+from contextlib import closing
+
+import psycopg2.extras
+
+from cluster import PGCM
+from processes import run
 from scenario import Scenario, main
 from waiting import until
 from writer import Writer
@@ -44,6 +51,39 @@ class Sync(Scenario):
             self.cluster.healthy()
         self.assertNotIn("set synchronous_standby_names", primary.log()[said:])
 
+    def name_of_comparison(self, primary, standby):
+        """Of the session in which a returning standby's agent reads the primary's WAL."""
+        primary.sql("ALTER SYSTEM SET log_replication_commands = on")
+        primary.sql("SELECT pg_reload_conf()")
+        self.cluster.end_agents(standby)
+        self.cluster.stop_server(standby)
+        self.cluster.start_agents(standby)
+        self.cluster.healthy()
+        return re.search(r"(\S+) LOG:  received replication command: START_REPLICATION PHYSICAL",
+                         primary.server_log.read_text())[1]
+
+    def test_a_comparison_of_wal_is_no_standby(self):
+        """It lasts milliseconds, so a session like it is held open."""
+        primary = self.cluster.settle()
+        name = self.name_of_comparison(primary, next(node for node in self.cluster if node is not primary))
+        said = len(primary.log())
+        with closing(psycopg2.connect(**primary.superuser, application_name=name,
+                                      connection_factory=psycopg2.extras.PhysicalReplicationConnection)) as session:
+            stream = session.cursor()
+            stream.start_replication(start_lsn=primary.value("SELECT pg_current_wal_flush_lsn()"))
+            until("the agent has seen it", lambda: name in senders_seen(primary))
+            findings = self.cluster.pgcm(primary, "config", "check").json["findings"]
+            self.assertNotIn("sync_star_stranger", [finding["code"] for finding in findings])
+            found = run(PGCM, "config", "init", f"host={primary.socket} port={primary.port} user=postgres")
+            self.assertEqual(found.expect(0).out.count("[[node]]"), 3, found.out)
+            self.assertEqual(self.names(primary), "*")
+            self.assertNotIn("sync_changes", primary.log()[said:])
+
+            # Whoever confirms commits is a stranger, whatever its name.
+            stream.send_feedback(write_lsn=1, flush_lsn=1, force=True)
+            until("the standbys are named", lambda: self.names(primary).startswith("FIRST 1"))
+        until("any standby again", lambda: self.names(primary) == "*")
+
     def test_standbys_hang(self):
         primary = self.cluster.settle()
         standbys = [node for node in self.cluster if node is not primary]
@@ -75,6 +115,12 @@ class Sync(Scenario):
                 hung.thaw()
             self.assertIs(self.cluster.healthy(), primary)
         self.assertEqual(writer.lost(primary), [])
+
+
+def senders_seen(primary):
+    """The names of the sessions that its agent sees streaming."""
+    seen = next(node for node in primary.get("/view")[1]["nodes"] if node["node"] == primary.name)
+    return [replica["application_name"] for replica in seen["replicas"] if replica["state"] == "streaming"]
 
 
 def until_caught_up(writer, node):

@@ -130,6 +130,8 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                             auto& server = world_.server(node_);
                             if (server.state != ServerState::up || (ends_alone && !server.waits_by.empty()))
                                 return done(&failed);
+                            if (value.empty() && world_.setting.stays_synchronous)
+                                world_.violated("commits stop waiting, though a standby streams");
                             server.sync_names = value;
                             world_.heed_names(node_);
                             done(nullptr);
@@ -166,7 +168,11 @@ void Agent::check_upstream(int to, Time remaining, const std::function<void(cons
         return done(&abandoned);
 
     constexpr Time poll_period = 100ms;
-    if (world_.reaches(node_, to)) remaining -= poll_period;
+    if (world_.reaches(node_, to)) {
+        remaining -= poll_period;
+        world_.server(node_).compared_with = to;
+        world_.server(node_).compared_until = world_.schedule.now() + poll_period;
+    }
     step(poll_period, [this, to, remaining, done] { check_upstream(to, remaining, done); });
 }
 

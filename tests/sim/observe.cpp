@@ -73,6 +73,12 @@ Observation observe(World& world, Server& server, int number) {
             replica.replayed = lsn_of(std::min(world.server(i).replayed, server.flushed[static_cast<std::size_t>(i)]));
         seen.replicas->push_back(std::move(replica));
     }
+    for (const auto& reader : world.servers) {
+        if (reader.compared_with != number || world.schedule.now() >= reader.compared_until) continue;
+        auto& session = seen.replicas->emplace_back();
+        session.application_name = "pgcm/" + node_name(reader.number).str();
+        if (reads_stats) session.state = "streaming";
+    }
     if (!reads_stats) {
         seen.missing.push_back({"primary_conninfo", "pg_monitor"});
         if (!seen.replicas->empty()) seen.missing.push_back({"replicas", "pg_monitor"});

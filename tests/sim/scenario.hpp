@@ -151,6 +151,7 @@ struct Setting {
     std::optional<int> most_promotions;        // more are a violation
     std::optional<milliseconds> promotion_by;  // no promotion until then is a violation
     std::optional<milliseconds> commit_by;     // no commit in the ttl before then is a violation
+    bool stays_synchronous = false;            // an empty synchronous_standby_names is a violation; only in stories
     bool hasty_shutdown = false;               // it does not wait for the standbys; only in stories
     bool calm = false;                         // nothing in it is a reason for a failover
     Reconfigured reconfigured = Reconfigured::nothing;

@@ -103,6 +103,8 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.commit_by = duration();
     else if (key == "follow")
         s.follow_takes = duration();
+    else if (key == "stays_synchronous")
+        s.stays_synchronous = value == "1";
     else if (key == "hasty_shutdown")
         s.hasty_shutdown = value == "1";
     else if (key == "calm")
@@ -152,6 +154,7 @@ std::string write(const Scenario& scenario) {
     if (s.promotion_by) out << " promotion_by=" << s.promotion_by->count();
     if (s.commit_by) out << " commit_by=" << s.commit_by->count();
     if (s.follow_takes > 0ms) out << " follow=" << s.follow_takes.count();
+    if (s.stays_synchronous) out << " stays_synchronous=1";
     if (s.hasty_shutdown) out << " hasty_shutdown=1";
     if (s.calm) out << " calm=1";
     out << "\n";

@@ -92,6 +92,8 @@ struct Server {
     std::vector<std::size_t> slot_at;  // on disk: from where each of them retains the WAL
     std::size_t oldest_kept = 0;       // on disk: earlier records were recycled, and cannot be sent any more
     bool stream_stalls = false;        // until the walreceiver connects again
+    int compared_with = 0;             // whose WAL its agent reads, in a replication session that is listed there
+    Time compared_until{0};
     std::vector<Session> sessions;
     std::vector<bool> looks;           // of each node: its agent keeps a session to look with
     std::vector<std::string> remarks;  // of each node: what its agent said there last

@@ -63,7 +63,8 @@ std::string against_own_sync_names(const ChangeRequest& request, const View& vie
     auto awaited = primary.replicas.value_or(std::vector<Replica>{});
     std::erase_if(awaited, [&](const Replica& replica) {
         const auto name = boost::to_lower_copy(replica.application_name, std::locale::classic());
-        return replica.state != "streaming" || (!set->all && !std::ranges::contains(set->names, name));
+        return replica.state != "streaming" || is_own_session(replica, request.current) ||
+               (!set->all && !std::ranges::contains(set->names, name));
     });
     if (std::ssize(awaited) != set->count) return {};  // one is spare, or commits wait already
 

@@ -207,6 +207,10 @@ TEST(MembersChecks, keep_the_standby_that_the_sites_own_setting_needs) {
     for (const auto* names : {"c", "C, other", "ANY 2 (b, c)", "FIRST 2 (*)"}) EXPECT_TRUE(refuses(names)) << names;
     for (const auto* names : {"", "b", "c, b", "*", "ANY 3 (b, c, other)"}) EXPECT_FALSE(refuses(names)) << names;
 
+    primary.replicas->push_back({"pgcm/b", {}, "streaming", "async", {}, {}, {}});
+    EXPECT_TRUE(refuses("FIRST 2 (*)")) << "a comparison of WAL is no spare standby";
+    primary.replicas->pop_back();
+
     auto& replica = primary.replicas->back();
     replica.state = "catchup";
     EXPECT_FALSE(refuses("c"));

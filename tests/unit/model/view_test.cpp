@@ -412,5 +412,32 @@ TEST(Strangers, are_those_who_stream_and_are_no_standby) {
     EXPECT_TRUE(feeds_strangers(primary, view, policy));
 }
 
+TEST(Strangers, are_not_the_sessions_in_which_pgcm_reads_wal) {
+    const auto policy = two_nodes();
+    View view;
+    view.nodes = {node("a", Role::primary, 1, 1), node("b", Role::standby, 1, 1)};
+    view.nodes[1].reach = Reach::refused;
+    auto& primary = view.nodes[0];
+    for (const auto* name : {"pgcm/b", "pgcm/check", "pgcm login", "pgcm"}) {
+        primary.replicas = {Replica{name, {}, "streaming", "async", {}, {}, {}}};
+        EXPECT_FALSE(feeds_strangers(primary, view, policy)) << name;
+        EXPECT_FALSE(counts_on_silent(primary, view, policy)) << name;
+        primary.replicas->front().state.reset();  // without pg_monitor
+        EXPECT_FALSE(feeds_strangers(primary, view, policy)) << name;
+        primary.replicas->front().flushed = Lsn{1};
+        EXPECT_TRUE(feeds_strangers(primary, view, policy)) << name << " confirms commits";
+    }
+    primary.replicas = {Replica{"pgcms", {}, "streaming", "async", {}, {}, {}}};
+    EXPECT_TRUE(feeds_strangers(primary, view, policy));
+}
+
+TEST(OwnSessions, do_not_include_a_node_with_such_a_name) {
+    auto policy = two_nodes();
+    const Replica replica{"pgcm-2", {}, {}, {}, {}, {}, {}};
+    EXPECT_TRUE(is_own_session(replica, policy));
+    policy.nodes[1].name = named("pgcm-2");
+    EXPECT_FALSE(is_own_session(replica, policy));
+}
+
 }  // namespace
 }  // namespace pgcm

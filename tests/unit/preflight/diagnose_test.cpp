@@ -210,6 +210,7 @@ TEST(Diagnose, synchronous_standby_names) {
     EXPECT_EQ(one.found(), "");
     one.node(0).replicas->push_back({"pg_receivewal", {}, "streaming", "potential", {}, {}, {}});
     one.node(0).replicas->push_back({"pg_basebackup", {}, "backup", "async", {}, {}, {}});
+    one.node(0).replicas->push_back({"pgcm/b", {}, "streaming", "async", {}, {}, {}});
     EXPECT_EQ(one.found(), "warning sync_star_stranger a name=pg_receivewal\n");
     one.node(0).synchronous_standby_names = "B";
     EXPECT_EQ(one.found(), "") << "names compare without regard to case";
