@@ -295,6 +295,9 @@ TEST(CountsOnSilent, while_the_primary_feeds_somebody_who_does_not_answer) {
     EXPECT_FALSE(counts(fed("walreceiver", "backup")));
     for (const auto* const copy : {"pg_basebackup", "pg_receivewal", "pgcm-clone/b"})
         EXPECT_FALSE(counts(fed(copy))) << copy;
+    auto clone_with_slot = fed("pgcm-clone/b");
+    clone_with_slot.flushed = Lsn{1};
+    EXPECT_FALSE(counts(clone_with_slot));
     standby.reach = Reach::rejecting;
     EXPECT_FALSE(counts(fed("b"))) << "a server that says no is there";
 }
