@@ -91,6 +91,13 @@ foreach(room ${rooms})
     endif()
 endforeach()
 
+if(NOT WIN32)
+    add_library(sleeping_postmaster MODULE sleeping_postmaster.cpp)
+    target_compile_options(sleeping_postmaster PRIVATE -fno-sanitize=all) # PostgreSQL loads it
+    target_link_options(sleeping_postmaster PRIVATE -fno-sanitize=all)
+    add_dependencies(unit_server sleeping_postmaster)
+endif()
+
 # Rejoins take longer than all the rest of their room, and those that are killed at each of their steps as long again.
 set_tests_properties(unit_server PROPERTIES ENVIRONMENT GTEST_FILTER=-KilledTest.*:RejoinTest.*)
 pgcm_test(unit_server_rejoin GROUP default QUICK TIMEOUT 900 COMMAND unit_server --gtest_filter=RejoinTest.*)

@@ -3,6 +3,7 @@
 
 #include "server/alter_system.hpp"
 #include "server/operation_runner.hpp"
+#include "server/postmaster_waker.hpp"
 #include "server/replay_progress.hpp"
 #include "server/slow_archive.hpp"
 #include "server/upstream.hpp"
@@ -68,6 +69,7 @@ Done prove_end(Site& site) {
     int first = 0;  // walreceiver since the signal
     ServerConnection local{co_await asio::this_coro::executor, site};
     ReplayProgress progress{site, local, site.command_timeout};
+    PostmasterWaker waker{site, local};
     while (!progress.stalled()) {
         co_await progress.update();
         const auto startup = co_await look_at_startup(local);
@@ -82,6 +84,7 @@ Done prove_end(Site& site) {
             if (startup->walreceiver == 0) co_return Result<void>{};
             signal_server_process(startup->walreceiver, site.server.data().directory(), SIGTERM);
         }
+        co_await waker.wake_if_due();
         co_await pause_for(brief_pause);
     }
     co_return fail(ErrorCode::timeout, "the WAL receiver did not stop");

@@ -7,6 +7,7 @@
 #include "server/alter_system.hpp"
 #include "server/lost_node.hpp"
 #include "server/operation_runner.hpp"
+#include "server/postmaster_waker.hpp"
 #include "server/rejoin/leftover_wal.hpp"
 #include "server/rejoin/target_timeline.hpp"
 #include "server/removed_wal.hpp"
@@ -351,6 +352,7 @@ class Follow {
         const auto& clock = site_.server.data().clock();
         // A walreceiver is started only after the WAL that was already received has been replayed.
         ReplayProgress progress{site_, local_, site_.follow_check_after};
+        PostmasterWaker waker{site_, local_};
         std::string last;
         auto since = clock.now();
         while (!progress.stalled()) {
@@ -361,6 +363,7 @@ class Follow {
             last = *now;
             if (!last.empty() && last != walreceiver_ && clock.now() - since >= lasting)
                 co_return "its walreceiver streams";
+            co_await waker.wake_if_due();
             co_await pause_for(look_interval);
         }
         co_return fail(ErrorCode::timeout, "the standby does not stream with the new primary_conninfo",
@@ -415,12 +418,14 @@ Done see_it_stream(Site& site, ServerConnection& standby, Address address, milli
     const auto& clock = site.server.data().clock();
     // The new walreceiver starts only after the WAL that was already received has been replayed.
     StallTimer replay{clock, patience};
+    PostmasterWaker waker{site, standby};
     const auto began = clock.now(), deadline = began + std::max<milliseconds>(patience, 2s);
     while (!replay.expired() && clock.now() < deadline) {
         const auto receiver = co_await standby.get("query the WAL receiver of", sql);
         if (!receiver) co_return fail(receiver.error());
         if (receiver->single() == "t") co_return Result<void>{};
         replay.observe(receiver->rows.at(0).at(1).value_or(""));
+        co_await waker.wake_if_due();
         // On a busy host these queries delay the WAL receiver's login.
         co_await pause_for(std::clamp(to_ms(clock.now() - began) / 4, brief_pause, look_interval));
     }
