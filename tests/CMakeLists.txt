@@ -93,6 +93,7 @@ endforeach()
 
 if(NOT WIN32)
     add_library(sleeping_postmaster MODULE sleeping_postmaster.cpp)
+    target_link_libraries(sleeping_postmaster PRIVATE pgcm_options)
     target_compile_options(sleeping_postmaster PRIVATE -fno-sanitize=all) # PostgreSQL loads it
     target_link_options(sleeping_postmaster PRIVATE -fno-sanitize=all)
     add_dependencies(unit_server sleeping_postmaster)
