@@ -13,6 +13,7 @@ import shutil
 import signal
 
 import psycopg2
+import psycopg2.errors
 
 from damage import garble_unreplayed_wal
 from processes import run, signal_all
@@ -339,9 +340,21 @@ STATEMENTS = {
 }
 
 
+def try_on_primary(cluster, statement):
+    """A running operation may stop or replace the primary at any moment. Each statement can be repeated."""
+    primary = cluster.primary()
+    if not primary:
+        return False
+    try:
+        primary.sql(statement)
+    except (psycopg2.OperationalError, psycopg2.errors.ReadOnlySqlTransaction, OSError):
+        return False
+    return True
+
+
 def altered(statement, inverse, _, node):
     yield
-    node.sql(statement)
+    until(f"a primary that accepts {statement}", lambda: try_on_primary(node.cluster, statement))
     yield
     until("a primary on which to undo the damage", node.cluster.primary, 30).sql(
         f"SET synchronous_commit = local; {inverse}")
