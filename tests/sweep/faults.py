@@ -87,8 +87,8 @@ def destroyed(locate, damage, is_restored, site, node):
     yield
     if not is_restored:
         return
-    # What was written since is newer than the copy.
-    if not files_below(path):
+    # What was written since is newer than the copy. But in pg_hba.conf the agent restores only its own entries.
+    if not files_below(path) or path.name == "pg_hba.conf":
         copy(saved, path)
     for file, content in damaged.items():
         if file.exists() and file.read_bytes() == content:
@@ -356,8 +356,8 @@ def altered(statement, inverse, _, node):
     yield
     until(f"a primary that accepts {statement}", lambda: try_on_primary(node.cluster, statement))
     yield
-    until("a primary on which to undo the damage", node.cluster.primary, 30).sql(
-        f"SET synchronous_commit = local; {inverse}")
+    until(f"a primary that accepts {inverse}",
+          lambda: try_on_primary(node.cluster, f"SET synchronous_commit = local; {inverse}"))
 
 
 def catalog_faults():
