@@ -37,18 +37,34 @@ bool may_be_outdated_by(const View& view, const SwitchoverRequest& asked) {
     return std::ranges::any_of(view.nodes, [&](const Observation& node) { return node.asked_at < asked_at; });
 }
 
-// The local server, an accepting primary, is asked to hand over: begun, or answered. True when something is done of it.
-// While the answer has to wait, the primary keeps its synchronous standbys and slots as always: commits depend on that.
-bool answers_switchover(DecisionContext& context) {
+void drop_waiting_actions(DecisionContext& context) {
+    std::erase_if(context.decision.actions, [&](const Action& action) {
+        return action.kind != ActionKind::fence && action.kind != ActionKind::switchover &&
+               waits_after_failure(context, action.kind);
+    });
+}
+
+// Applies a rule that goes before the usual ones. It displaces them only by an action that can begin now: a wait may
+// last for minutes, and commits and the next failover depend on the usual rules.
+bool preempts(void (*rule)(DecisionContext&), DecisionContext& context) {
+    drop_waiting_actions(context);
+    const auto earlier_actions = context.decision.actions.size();
+    rule(context);
+    drop_waiting_actions(context);
+    return context.decision.actions.size() > earlier_actions;
+}
+
+// The local server, an accepting primary, is asked to hand over: begun, or answered.
+void answer_switchover(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     const auto& asked = local.switchover;
-    if (serving.size() != 1 || !asked || !stands(*asked, view)) return false;
-    if (asked->from != local.node || asked->timeline != local.timeline) return false;
+    if (serving.size() != 1 || !asked || !stands(*asked, view)) return;
+    if (asked->from != local.node || asked->timeline != local.timeline) return;
     if (const auto& tried = state.tried; tried && tried->id == asked->id) {
         const std::string why = tried->why.empty() ? "it was interrupted" : tried->why;
         context.say(Rule::switchover_failed, asked->to, {{"message", why}});
         context.act(ActionKind::decline_switchover, asked->to, why);
-        return true;
+        return;
     }
     context.say(Rule::switchover_asked, asked->to, {{"from", asked->from.str()}, {"by", asked->by}});
     auto against = against_switchover(view, state, policy, asked->to);
@@ -70,7 +86,7 @@ bool answers_switchover(DecisionContext& context) {
     if (!against.empty() && (is_late || will_pass || may_be_outdated_by(view, *asked))) {
         context.look_again(view.at + soon);
         for (auto& reason : against) context.decision.reasons.push_back(std::move(reason));
-        return false;
+        return;
     }
 
     if (!against.empty()) {
@@ -81,15 +97,14 @@ bool answers_switchover(DecisionContext& context) {
     } else {
         context.act(ActionKind::switchover, asked->to, asked->id);
     }
-    return true;
 }
 
 // A person wants this standby to be copied anew, or this server to be restarted. The agent takes the request back.
-bool answers_rebuild(DecisionContext& context) {
+void answer_rebuild(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (serving.size() != 1 || !policy.managed) return false;
+    if (serving.size() != 1 || !policy.managed) return;
     const auto& asked = serving.front()->rebuild;
-    if (!asked || asked->node != local.node || !stands(*asked, view)) return false;
+    if (!asked || asked->node != local.node || !stands(*asked, view)) return;
     const bool stopped = view.host && view.host->process == Process::stopped;
     // A damaged server may run and fail every login, or never end its start.
     const bool start_hangs = view.host && view.host->directory_role == DataDirectoryRole::standby &&
@@ -97,7 +112,7 @@ bool answers_rebuild(DecisionContext& context) {
     const bool is_damaged = (shows_damage(view) || start_hangs) && !state.serving_since;
     const bool fits =
         asked->restarts ? local.reach == Reach::accepting : accepts_as(Role::standby, local) || stopped || is_damaged;
-    if (!fits) return false;
+    if (!fits) return;
     context.say(asked->restarts ? Rule::restart_asked : Rule::rebuild_asked, local.node, {{"by", asked->by}});
     // Only one at a time is asked for, so that nobody has to wait for a turn.
     if (local.role != Role::primary && !spares_vote(view, state, policy))
@@ -108,7 +123,6 @@ bool answers_rebuild(DecisionContext& context) {
         context.act(ActionKind::restart, local.node);
     else
         context.act(ActionKind::rejoin, serving.front()->node, std::string(asked_anew));
-    return true;
 }
 
 void keep_sync_names(DecisionContext& context) {
@@ -124,14 +138,14 @@ void keep_sync_names(DecisionContext& context) {
 void decide_primary(DecisionContext& context) {
     if (resolve_conflict(context) == ConflictOutcome::step_down) return;
     if (context.serving.size() == 1) context.say(Rule::primary_healthy, context.local.node);
-    if (gives_way_as_sick(context)) return;
+    if (preempts(give_way_if_sick, context)) return;
     provide_mark(context);
     const auto& pause = context.local.pause;
     if (pause && context.view.host && context.view.host->resumed == pause->since) {
         context.say(Rule::pause_ends, context.local.node, {{"by", pause->by}});
         context.act(ActionKind::end_pause, context.local.node);
     }
-    if (answers_switchover(context)) return;
+    if (preempts(answer_switchover, context)) return;
     keep_sync_names(context);
     keep_standby_slots(context);
 }
@@ -144,7 +158,7 @@ void decide_paused(DecisionContext& context, Reason pause) {
     if (other_system(context.local, cluster_system(context.view, context.state.system_identifier))) return;
     if (context.local.role == Role::standby) {
         keep_standby_ready(context);
-    } else if (!answers_switchover(context)) {
+    } else if (!preempts(answer_switchover, context)) {
         keep_sync_names(context);
         keep_standby_slots(context);
     }
@@ -222,8 +236,8 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
     }
     if (auto pause = paused(view, state))
         decide_paused(context, std::move(*pause));
-    else if (stop_stuck_server(context) || answers_rebuild(context) || remedy_failing_primary(context) ||
-             repair_failing_standby(context))
+    else if (preempts(stop_stuck_server, context) || preempts(answer_rebuild, context) ||
+             preempts(remedy_failing_primary, context) || preempts(repair_failing_standby, context))
         context.look_again(view.at + policy.scan_period);
     else if (local->reach != Reach::accepting)
         decide_down(context);
@@ -236,10 +250,7 @@ Decision decide(const View& view, const State& state, const Policy& policy) {
     keep_lost_commits(context);
     keep_forgotten_promise(context);
     keep_tagged_promise(context);
-    std::erase_if(context.decision.actions, [&](const Action& action) {
-        return action.kind != ActionKind::fence && action.kind != ActionKind::switchover &&
-               waits_after_failure(context, action.kind);
-    });
+    drop_waiting_actions(context);
     return std::move(context.decision);
 }
 

@@ -124,8 +124,9 @@ void keep_lost_commits(DecisionContext& context);
 
 // Fences a running rejoin whose source is no longer the primary (repair.cpp).
 void abandon_hopeless_rejoin(DecisionContext& context);
-// Both return true if they decided on an action (stuck_server.cpp).
-bool stop_stuck_server(DecisionContext& context);
+// Stops a server that only a new start can cure (stuck_server.cpp).
+void stop_stuck_server(DecisionContext& context);
+// Returns true if it decided on an action.
 bool restart_stalled_stream(DecisionContext& context, const Observation& primary);
 
 // The local standby runs, and may admit no login until it gets more WAL (starting_standby.cpp). `primary` may be null.
@@ -133,14 +134,13 @@ void supply_starting_standby(DecisionContext& context, const Observation* primar
 
 // The local server has not served for too long (service.cpp).
 std::optional<ServiceFault> overdue_fault(DecisionContext& context);
-// Both return true if they decided on an action.
-bool remedy_failing_primary(DecisionContext& context);
-bool repair_failing_standby(DecisionContext& context);
+void remedy_failing_primary(DecisionContext& context);
+void repair_failing_standby(DecisionContext& context);
 // Whether the local standby may be cloned for a fault of unknown cause (standby_repair.cpp).
 bool may_replace_data(const DecisionContext& context, const Observation& primary);
 
 // The local primary has been sick for sick_after, and a standby is healthier (sickness.cpp).
-bool gives_way_as_sick(DecisionContext& context);
+void give_way_if_sick(DecisionContext& context);
 // A sick standby gives the others as much time as a start may take, unless it is the only one that can take over. One
 // that loses packets cannot know that: it would only keep the votes from those who are well.
 bool leaves_lead_to_others(DecisionContext& context, const std::optional<NodeName>& winner, BootTime lost_at);

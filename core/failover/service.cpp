@@ -237,14 +237,14 @@ std::optional<ServiceFault> overdue_fault(DecisionContext& context) {
     return fault;
 }
 
-bool remedy_failing_primary(DecisionContext& context) {
+void remedy_failing_primary(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!state.serving_since || !policy.managed || policy.mode == FailoverMode::manual) return false;
+    if (!state.serving_since || !policy.managed || policy.mode == FailoverMode::manual) return;
     // Where a failover may lose commits, a sick primary shuts down in order, and a recovery is worth waiting for.
     if ((local.sqlstate == login_unanswered || local.sqlstate == cannot_connect_now) && !prefers_failover(context))
-        return false;
+        return;
     const auto fault = overdue_fault(context);
-    if (!fault) return false;
+    if (!fault) return;
 
     const auto successor = state.remedies.failover ? std::nullopt : working_successor(context);
     const bool may_restart = !state.remedies.restart && may_restart_help(context, *fault);
@@ -254,7 +254,6 @@ bool remedy_failing_primary(DecisionContext& context) {
         context.act(ActionKind::stop, local.node);
     else
         context.say(Rule::remedies_spent, local.node);
-    return !decision.actions.empty();
 }
 
 }  // namespace pgcm::failover

@@ -156,28 +156,27 @@ bool is_unfit(const View& view, const State& state) {
     return cannot_write(view) || gave_way_lately(view, state);
 }
 
-bool gives_way_as_sick(DecisionContext& context) {
+void give_way_if_sick(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
     if (const auto* successor = stranded_successor(context)) {
         context.say(Rule::primary_sick, local.node, {{"why", std::string{"wal_not_delivered"}}});
         context.act(ActionKind::give_way, successor->node);
-        return true;
+        return;
     }
 
-    if (!state.sick_since || serving.size() != 1) return false;
+    if (!state.sick_since || serving.size() != 1) return;
     const auto sick = sickness(view, state);
     const Facts why{{"why", std::string(name_of(sick))}};
     // Load explains these, and would move to the successor.
     const bool is_slow = sick == Sickness::answers_late || sick == Sickness::disk_hangs;
     const auto since = is_slow ? std::max(state.sick_since, state.committed_at) : state.sick_since;
     if (const auto until = *since + policy.sick_after; view.at < until)
-        return context.wait(Rule::primary_sick, until, why), false;
+        return context.wait(Rule::primary_sick, until, why);
     context.say(Rule::primary_sick, local.node, why);
-    if (policy.mode == FailoverMode::manual) return context.say(Rule::manual_mode, local.node), false;
+    if (policy.mode == FailoverMode::manual) return context.say(Rule::manual_mode, local.node);
     const auto* next = healthier_standby(context);
-    if (next == nullptr) return context.say(Rule::no_healthier_standby), false;
+    if (next == nullptr) return context.say(Rule::no_healthier_standby);
     context.act(ActionKind::give_way, next->node);
-    return true;
 }
 
 bool leaves_lead_to_others(DecisionContext& context, const std::optional<NodeName>& winner, BootTime lost_at) {

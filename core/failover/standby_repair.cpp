@@ -106,18 +106,18 @@ bool may_replace_data(const DecisionContext& context, const Observation& primary
     return policy.find(local.node)->delay == 0ms && !reports_fault(primary.node, view, policy) && !is_other_repairing;
 }
 
-bool repair_failing_standby(DecisionContext& context) {
+void repair_failing_standby(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!policy.managed || serving.size() != 1 || state.serving_since || cannot_write(view)) return false;
+    if (!policy.managed || serving.size() != 1 || state.serving_since || cannot_write(view)) return;
     const auto& primary = *serving.front();
-    if (local.replay_paused.value_or(false) || reports_fault(primary.node, view, policy)) return false;
+    if (local.replay_paused.value_or(false) || reports_fault(primary.node, view, policy)) return;
 
     // Replay may hold a lock that logins wait for, or take long.
     const auto fault = service_fault(view);
     const bool fails = fault && (!fault->is_silent || local.sqlstate == login_unanswered) && !state.local_started_at &&
                        overdue_fault(context);
     const bool is_stuck = has_followed_in_vain(context) || cannot_end_stream(context);
-    if (!fails && !is_stuck && !(local.waits_for_wal && is_replay_stalled(context))) return false;
+    if (!fails && !is_stuck && !(local.waits_for_wal && is_replay_stalled(context))) return;
     if (!fails) context.say(Rule::replay_stalled, local.node, {{"lsn", to_string(local.replayed.value_or(Lsn{}))}});
 
     const bool is_damaged = (fails && shows_damage(view)) || (is_beyond_restart(state) && has_unreplayed_wal(local));
@@ -128,7 +128,6 @@ bool repair_failing_standby(DecisionContext& context) {
                prepare_repair(context)) {
         context.act(ActionKind::rejoin, primary.node, std::string{standby_fails});
     }
-    return !decision.actions.empty();
 }
 
 }  // namespace pgcm::failover

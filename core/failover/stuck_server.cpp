@@ -60,9 +60,9 @@ bool restart_stalled_stream(DecisionContext& context, const Observation& primary
     return true;
 }
 
-bool stop_stuck_server(DecisionContext& context) {
+void stop_stuck_server(DecisionContext& context) {
     const auto& [view, state, policy, local, serving, decision] = context;
-    if (!policy.managed || !view.host) return false;
+    if (!policy.managed || !view.host) return;
     const bool is_down = local.reach != Reach::accepting;
     const bool runs = is_down && view.host->process == Process::running && view.host->looked_at >= context.down_since();
 
@@ -91,10 +91,9 @@ bool stop_stuck_server(DecisionContext& context) {
         context.say(Rule::local_process_runs, local.node,
                     {{"reach", std::string(name_of(local.reach))}, {"message", local.message}});
     } else {
-        return false;
+        return;
     }
     context.act(ActionKind::stop, local.node, std::move(cause));
-    return true;
 }
 
 }  // namespace pgcm::failover

@@ -236,12 +236,13 @@ class LocalExecutor final : public ActionExecutor {
         request.connection = local_node_.warm_connection().take();
         auto report = told(co_await server::promote(site, std::move(request)));
 
-        // It would apply again if this node stepped down.
+        // The request was meant for a standby. A restart would stop the writes again, and a rebuild would apply once
+        // this node stepped down.
         const auto& rebuild = view.local_node()->rebuild;
-        if (report && !dry_run_ && rebuild && rebuild->node == site.node && !rebuild->restarts) {
-            std::string answer = postgres::declined_text({ErrorCode::failed,
-                                                          site.node.str() + " became the primary before it was rebuilt",
-                                                          "see `pgcm status`"});
+        if (report && !dry_run_ && rebuild && rebuild->node == site.node && !(only_mark && rebuild->restarts)) {
+            const auto why = fmt::format("{} became the primary before it was {}", site.node.str(),
+                                         rebuild->restarts ? "restarted" : "rebuilt");
+            std::string answer = postgres::declined_text({ErrorCode::failed, why, "see `pgcm status`"});
             (void)co_await keep(site, postgres::rebuild_setting, std::move(answer), "");
         }
         co_return report;

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """A host or an agent is lost just before an operation, or while it runs."""
 import concurrent.futures
+import json
 import signal
+import time
 
 from local_cluster import LocalCluster
 from processes import signal_all
@@ -29,6 +31,37 @@ class Rebuild(WithWitness):
         self.cluster.start_agents(self.primary)
         self.assertIs(self.assert_recovers(), self.standby)
         self.assertIn("became the primary before it was rebuilt",
+                      self.standby.value("SELECT rolconfig::text FROM pg_roles WHERE rolname = 'pgcm'"))
+
+
+class PendingRestart(WithWitness):
+    def test_standby_stays_ready_and_is_not_restarted_once_promoted(self):
+        self.wait_until_promised()
+        postmaster = self.standby.postmaster()
+        names = self.standby.value("SHOW synchronous_standby_names")
+
+        # Without a new login to the primary the agent cannot take the request back, and no command withdraws it.
+        database = self.primary.value("SELECT oid FROM pg_database WHERE datname = 'pgcm'")
+        version_file = self.primary.data / f"base/{database}/PG_VERSION"
+        hidden = version_file.rename(version_file.with_suffix(".hidden"))
+        now_ms = int(time.time() * 1000)
+        request = json.dumps({"node": self.standby.name, "by": "dba", "at_ms": now_ms, "restarts": True})
+        self.primary.sql(f"ALTER ROLE pgcm SET pgcm.rebuild = '{request}'")
+        until("the restart waits after a failure", lambda: "retry_later" in self.standby.log())
+
+        self.standby.sql("ALTER SYSTEM SET synchronous_standby_names = 'other'")
+        self.standby.sql("SELECT pg_reload_conf()")
+        until("the standby is prepared for a promotion again",
+              lambda: "'other' instead of" in self.standby.log()
+              and self.standby.value("SHOW synchronous_standby_names") == names)
+
+        self.cluster.lose_host(self.primary)
+        self.writer.wait_rows(20, self.standby)
+        hidden.rename(version_file)
+        self.cluster.start_agents(self.primary)
+        self.assertIs(self.assert_recovers(), self.standby)
+        self.assertEqual(self.standby.postmaster(), postmaster)
+        self.assertIn("became the primary before it was restarted",
                       self.standby.value("SELECT rolconfig::text FROM pg_roles WHERE rolname = 'pgcm'"))
 
 

@@ -116,6 +116,7 @@ class Agent {
     void step(nanoseconds delay, std::function<void()> what);  // of the work under way
     std::function<void(bool)> mine_told(std::function<void(const Error*)> done);
     void perform(const Action& action, std::function<void(const Error*)> done);
+    void restart(std::function<void(const Error*)> done);
     void restart_detached(std::function<void(const Error*)> done);
     void follow_before_login(int to, const std::function<void(const Error*)>& done);
     void check_upstream(int to, Time remaining, const std::function<void(const Error*)>& done);

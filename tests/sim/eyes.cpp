@@ -154,7 +154,7 @@ void Agent::looked(std::size_t target, BootTime asked, Came came, Observation se
                          before.primary_conninfo != seen.primary_conninfo || before.replicas != seen.replicas ||
                          before.pause != seen.pause || before.switchover != seen.switchover ||
                          before.sessions != seen.sessions || before.rules != seen.rules ||
-                         before.members != seen.members;
+                         before.members != seen.members || before.rebuild != seen.rebuild;
     before = std::move(seen);
     if (std::ssize(voters_) != world_.count()) show(before);
     if (static_cast<int>(target) == node_ && before.reach != Reach::accepting) look_at_host();

@@ -121,7 +121,7 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
                 step(10s, [done] { done(&failed); });  // tcp_user_timeout, if the standby's host is lost meanwhile
             });
         case ActionKind::stop: return world_.stop_server(node_, false, mine(of_this_work([done] { done(nullptr); })));
-        case ActionKind::restart:
+        case ActionKind::restart: return restart(std::move(done));
         case ActionKind::give_way: return world_.shut_down(node_, mine(of_this_work([done] { done(nullptr); })));
         case ActionKind::set_sync_names:
             return step(5ms + host.disk_takes,
@@ -142,7 +142,7 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
         case ActionKind::end_pause:
             return step(5ms + host.disk_takes, [this, done, action] {
                 auto& server = world_.server(node_);
-                if (!server.writable()) return done(&failed);
+                if (!server.writable() || server.refuses_answers) return done(&failed);
                 Order order;
                 if (action.kind == ActionKind::decline_switchover) {
                     order.what = FaultKind::switchover;
@@ -183,6 +183,19 @@ void Agent::follow_before_login(int to, const std::function<void(const Error*)>&
         check_upstream(to, world_.setting.follow_takes, [this, done](const Error* error) {
             step(error == nullptr ? 1s : 0s, [done, error] { done(error); });
         });
+    });
+}
+
+// The request is taken back on the primary first. The rules start the server again.
+void Agent::restart(std::function<void(const Error*)> done) {
+    static const Error failed{ErrorCode::failed, "the request cannot be taken back", {}};
+    step(8ms, [this, done = std::move(done)] {
+        const int primary = world_.primary_now();
+        const auto& source = world_.server(primary);
+        if (!world_.reaches(node_, primary) || !source.writable() || source.refuses_answers) return done(&failed);
+
+        world_.keep(primary, {FaultKind::restart_node, {}, {}});
+        world_.shut_down(node_, mine(of_this_work([done] { done(nullptr); })));
     });
 }
 
@@ -306,6 +319,7 @@ void Agent::await_promotion(std::function<void(const Error*)> done, int polls) {
             server.slots.assign(server.slots.size(), true);
             const auto* asked = world_.order_at(server, FaultKind::switchover);
             if (asked != nullptr && asked->switchover) world_.keep(node_, {FaultKind::switchover, {}, {}});
+            if (world_.is_restart_outdated(node_)) world_.keep(node_, {FaultKind::restart_node, {}, {}});
             return done(nullptr);
         }
         if (server.state != ServerState::up || polls > 1000) return done(&failed);

@@ -40,6 +40,7 @@ void World::jam_server(const Fault& fault, int node) {
     s.stream_stalls = s.stream_stalls || kind == FaultKind::stall_stream;
     s.damaged = s.damaged || kind == FaultKind::damage_data;
     s.logins_fail = s.logins_fail || s.damaged || kind == FaultKind::remove_shared_memory;
+    s.refuses_answers = s.refuses_answers || kind == FaultKind::refuse_answers;
     s.has_other_libc = s.has_other_libc || kind == FaultKind::change_libc;
     s.promotions_fail = s.promotions_fail || kind == FaultKind::fail_promotions;
     if (kind == FaultKind::fail_promotions) s.promotions_hang = fault.lasts;

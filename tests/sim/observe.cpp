@@ -48,6 +48,7 @@ Observation observe(World& world, Server& server, int number) {
     if (const auto mark = server.mark()) seen.mark = world.marks[static_cast<std::size_t>(*mark)];
     if (const auto* order = world.order_at(server, FaultKind::pause_cluster)) seen.pause = order->pause;
     if (const auto* order = world.order_at(server, FaultKind::switchover)) seen.switchover = order->switchover;
+    if (const auto* order = world.order_at(server, FaultKind::restart_node)) seen.rebuild = order->restart;
     seen.sessions.emplace();
     for (int i = 0; i < world.nodes(); ++i)
         if (server.looks[static_cast<std::size_t>(i)] &&

@@ -1,5 +1,6 @@
 // What a person asks of the cluster, and what must never come of it.
 #include <algorithm>
+#include <array>
 
 #include "agent.hpp"
 #include "failover/proxy_vote.hpp"
@@ -71,7 +72,8 @@ void World::send_the_rest(int node, unsigned life, const std::function<void()>& 
 // Asked of whoever accepts writes, by somebody who does not look first whether it is a good moment; but nobody is asked
 // for two things at once.
 bool World::strike_order(const Fault& fault, int node) {
-    if (fault.kind != FaultKind::pause_cluster && fault.kind != FaultKind::switchover) return false;
+    constexpr std::array kinds{FaultKind::pause_cluster, FaultKind::switchover, FaultKind::restart_node};
+    if (!std::ranges::contains(kinds, fault.kind)) return false;
     const bool heard = node < nodes() && server(node).writable() && host(node).on && host(node).paused == 0;
     if (!heard) return true;
     const auto now = std::chrono::floor<milliseconds>(date_of(*this, node));
@@ -91,6 +93,9 @@ bool World::strike_order(const Fault& fault, int node) {
                                              now,
                                              until,
                                              {}};
+    } else if (fault.kind == FaultKind::restart_node) {
+        order.restart = RebuildRequest{node_name(fault.other % nodes()), "me", now, true};
+        order.stored_on = node;
     } else {
         const bool by_itself = fault.other % 2 == 0;
         order.pause = Pause{"me", "", now, by_itself ? std::optional<WallTime>(until) : std::nullopt};
@@ -281,11 +286,20 @@ void World::check_switchover(int node, const Action& action, const View& seen) {
     switchovers_[action.value] = agent.started_at();
 }
 
+// It was asked for while the node was a standby, and a promotion has come first.
+bool World::is_restart_outdated(int node) const {
+    const auto* order = order_at(server(node), FaultKind::restart_node);
+    return order != nullptr && order->restart && order->restart->node == node_name(node) && order->stored_on != node &&
+           server(node).primary;
+}
+
 // A paused cluster is left alone.
 void World::begun(int node, const Action& action, const View& seen) {
     if (setting.calm && action.kind == ActionKind::fence)
         violated(name_of_host(node) + " is stopped, though nothing was lost");
     if (action.kind == ActionKind::switchover) check_switchover(node, action, seen);
+    if (action.kind == ActionKind::restart && is_restart_outdated(node))
+        violated(name_of_host(node) + " restarts as the primary, though a standby was to be restarted");
     if (!is_paused(node, seen)) return;
     switch (action.kind) {
         case ActionKind::set_sync_names:

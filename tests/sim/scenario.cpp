@@ -503,6 +503,11 @@ Scenario draw_liveness(std::uint64_t seed, bool adaptive = false) {
         scenario.faults.push_back({dice.between(settled, until), K::fail_unnamed, the_primary, dice.below(2), 0s});
     for (int node = dice.chance(0.2) ? 0 : s.nodes; node < s.nodes; ++node)
         scenario.faults.push_back({2s, K::overflow_snapshot, node, 0, 0s});
+    if (dice.chance(0.2)) {
+        const Time asked_at = dice.between(settled, scenario.heals_at - 1s);
+        scenario.faults.push_back({asked_at, K::restart_node, the_primary, dice.below(s.nodes), 0s});
+        if (dice.chance(0.5)) scenario.faults.push_back({asked_at, K::refuse_answers, the_primary, 0, 0s});
+    }
     std::ranges::stable_sort(scenario.faults, {}, &Fault::at);
     return scenario;
 }

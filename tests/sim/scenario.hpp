@@ -46,6 +46,7 @@ enum class FaultKind {
     stall_checkpointer,  // commits do not begin to wait for the first synchronous_standby_names
     pause_cluster,       // pgcm pause; resumed after `lasts`, or over by itself then
     switchover,          // pgcm switchover --to `other`, given up after `lasts`
+    restart_node,        // pgcm restart of `other`, by a command that is killed before it can withdraw its request
     change_members,      // pgcm join, remove or witness with `other`, begun on `node`
     pgcm_promote,        // by hand on `node`, as are those that follow; nothing is forced
     pgcm_demote,         // with a method of its own where `other` is odd
@@ -70,6 +71,7 @@ enum class FaultKind {
     overflow_snapshot,     // from its next start, a standby admits no login until it has got WAL from a writer
     reject_logins,         // the server admits no new session of the agent of `other`
     refuse_records,        // a witness cannot write the sync record, nor read it if `other` is odd
+    refuse_answers,        // no request can be answered or taken back on this server, as with a damaged catalog
     snapshot_record,       // somebody takes a snapshot of a witness
     restore_record,        // and sets it back to that
     cut_sites,             // the link between the two sites carries nothing

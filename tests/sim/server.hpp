@@ -57,6 +57,7 @@ struct Server {
     std::optional<Unnamed> fails;
     bool promotions_fail = false, promotions_crash = false, inspections_fail = false, senders_frozen = false;
     Time promotions_hang{0};
+    bool refuses_answers = false;        // to the requests that it stores
     bool snapshot_overflowed = false;    // at its restartpoint
     bool awaits_snapshot = false;        // it is up, and may stream, but admits no login
     bool has_unfinished_rejoin = false;  // as operation.json says

@@ -111,6 +111,8 @@ struct Order {
     std::optional<Pause> pause;
     std::optional<SwitchoverRequest> switchover;
     std::optional<Members> members = {};
+    std::optional<RebuildRequest> restart = {};
+    int stored_on = 0;  // the primary that was asked for that restart
 };
 
 struct Violation {
@@ -197,6 +199,8 @@ class World {
     void proven_dead(int taker, Time refused);
     void judged(int node, const View& seen, const Decision& decision);
     void begun(int node, const Action& action, const View& seen);
+    bool is_restart_outdated(int node) const;
+    int primary_now();
     const std::vector<std::string>& story() const { return story_; }
     // How many messages were sent before that moment, which must be over.
     std::uint64_t messages_before(Time moment) const;
@@ -210,7 +214,6 @@ class World {
     void begin();
     void schedule_fault(const Fault& fault);
     void strike(const Fault& fault);
-    int primary_now();
     bool strike_process(const Fault& fault, int node);
     bool strike_link(const Fault& fault, int node);
     bool strike_order(const Fault& fault, int node);

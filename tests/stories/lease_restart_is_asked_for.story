@@ -8,13 +8,15 @@ at 1s ask a
 at 11s agent a lease held term=3 votes=a,b,c
 at 11s ask a
 ----
-at 1s ask a: nothing
+at 1s ask a: set_sync_names a '*'
     lease_sought              votes 3, needed 2, left 2s
     restart_asked          a  by alice
     primary_without_lease  a
+    primary_healthy        a
+    sync_changes           a  from '', to '*'
   keeps the lease above term 3
   fence in 2s
-  look again in 1s
+  look again in 2s
 at 11s ask a: restart a
     lease_held     a  votes 3, needed 2, left 10s
     restart_asked  a  by alice

@@ -35,6 +35,7 @@ at 1100ms ask a: nothing
     primary_healthy        a
     switchover_asked       b  from a, by alice
     primary_without_lease  a
+    sync_right             a  names ''
   keeps the lease above term 3
   fence in 2900ms
   look again in 2900ms

@@ -320,6 +320,11 @@ TEST_F(FollowingUnderLease, AStandbyWhoseVoteIsNeededSetsNoTimerThatIsAlreadyOve
 }
 
 // PROTOCOL.md, "A sick primary"
+bool gives_way_as_sick(DecisionContext& context) {
+    give_way_if_sick(context);
+    return !context.decision.actions.empty();
+}
+
 using UnhealthyLeaseHolder = FencingDuty;
 
 TEST_F(UnhealthyLeaseHolder, StepsDownOnlyAsSolePrimaryAndForASwitchoverTarget) {
