@@ -135,14 +135,13 @@ WalReceiver to_wal_receiver(const json& row) {
     return receiver;
 }
 
-// Until the first message, the received timeline and position are those of the request (FACTS.md 2). After a partial
-// record that is a segment beyond the fork. Taken for WAL of the new timeline, it would hide that the standby has
-// diverged, and rank it above standbys that have commits of that timeline.
+// Until the first message, the received timeline and position are those of the request (FACTS.md 2). The standby may
+// never get WAL of that timeline, as after a partial record beyond the fork, or with the history file of a failed
+// promotion. To show it there would hide that it has diverged, rank it too high, or void its promise.
 bool shows_only_request(const json& row, const json& receiver) {
     constexpr std::uint64_t smallest_segment_bytes = 1ULL << 20U;
     const auto received = get_lsn(row, "received");
-    return get<bool>(receiver, "has_message") == false && received && received > get_lsn(row, "replayed") &&
-           received->value % smallest_segment_bytes == 0;
+    return get<bool>(receiver, "has_message") == false && received && received->value % smallest_segment_bytes == 0;
 }
 
 Replica to_replica(const json& sender, const json& session) {

@@ -33,7 +33,8 @@ pgcm_live_files(production applications bootstrap guarantee readiness second_pri
     switchover_cascade switchover_outage untrusted_role)
 pgcm_live_files(production prewarm state_directory without_systemd NEEDS root)
 
-pgcm_live_files(wal blocked_replay broken_wal forked_segment slot_names slow_rejoin stale_walsender standby_start waiting_start)
+pgcm_live_files(wal blocked_replay broken_wal forked_segment requested_timeline slot_names slow_rejoin stale_walsender
+    standby_start waiting_start)
 # Its other class needs a newer server, and is in the group versions.
 pgcm_live_test(wal_consumers GROUP wal COMMAND ${PGCM_PYTHON} -B ${live}/wal_consumers_test.py Switchover)
 pgcm_live_files(wal exhaustion NEEDS root)

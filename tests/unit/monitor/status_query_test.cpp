@@ -64,7 +64,7 @@ TEST(Vitals, WalThatWasOnlyRequestedIsOfNoNewTimeline) {
     EXPECT_EQ(timeline("0/8000000", "false"), std::nullopt);
     EXPECT_EQ(timeline("0/5100000", "false"), std::nullopt) << "with segments of 1 MB";
     EXPECT_EQ(timeline("0/8000000", "true"), Timeline{2});
-    EXPECT_EQ(timeline("0/5000000", "false"), Timeline{2}) << "an ordinary request claims no more than is replayed";
+    EXPECT_EQ(timeline("0/5000000", "false"), std::nullopt) << "the history file may be all that exists of it";
     EXPECT_EQ(timeline("0/5020850", "false"), Timeline{2}) << "the first message came during the query";
 }
 
