@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A failed promotion leaves a history file, and the standby then asks for a timeline that nobody has."""
 import shutil
+import time
 
 from default_cluster import DefaultCluster
 from scenario import main
@@ -30,15 +31,17 @@ class LeftoverHistory(DefaultCluster):
         shutil.chown(draft, standby.data.owner(), standby.data.group())
         draft.rename(history)
         self.set(standby, "primary_conninfo", upstream)
-
-        # Each walreceiver shows its request for a moment, until it has learnt the primary's timeline.
-        def probe_with_walreceiver():
-            nodes = self.cluster.pgcm(self.primary, "probe", standby.name, "--json").json["nodes"]
-            return next((node for node in nodes if node["node"] == standby.name and node["wal_receiver"]), None)
         until("a request for timeline 2",
               lambda: standby.sql("SELECT FROM pg_stat_wal_receiver WHERE received_tli = 2"))
-        for _ in range(3):
-            self.assertEqual(until("a probe that sees the walreceiver", probe_with_walreceiver)["timeline"], 1)
+
+        # Each walreceiver shows its request for a moment, until it has learnt the primary's timeline.
+        # The pauses of until() would miss most of these moments.
+        deadline, probed = time.monotonic() + 300, {"wal_receiver": None}
+        while not probed["wal_receiver"]:
+            self.assertLess(time.monotonic(), deadline, "no probe has seen the walreceiver")
+            nodes = self.cluster.pgcm(self.primary, "probe", standby.name, "--json").json["nodes"]
+            probed, = (node for node in nodes if node["node"] == standby.name)
+        self.assertEqual(probed["timeline"], 1)
 
 
 if __name__ == "__main__":
