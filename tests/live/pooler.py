@@ -1,5 +1,4 @@
 """Debian's PgBouncer beside a LocalCluster, with the files that `pgcm config pgbouncer` writes."""
-import os
 import shutil
 import signal
 import subprocess
@@ -10,6 +9,7 @@ import psycopg2.extras
 from default_cluster import DefaultCluster
 from local_cluster import Part
 from pgbench import APP, APP_PASSWORD, create_application
+from processes import signal_all
 from waiting import PATIENCE, Session, until
 
 PORT = 6432
@@ -148,8 +148,7 @@ class PooledCluster(DefaultCluster):
 
     def kill_agent_and_workers(self, node):
         self.cluster.kill_agents(node)
-        for pid in self.workers(node):
-            os.kill(pid, 9)
+        signal_all(self.workers(node), signal.SIGKILL)
 
     def assert_poolers_follow(self, primary):
         for pooler in self.poolers:

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from postgres import for_windows, must
 from kept_logs import KeepsLogs  # of tests/live, which postgres.py has added to the path
+from processes import signal_all
 
 SOURCE = Path(__file__).resolve().parents[2]
 BUILD = SOURCE / "build/windows"
@@ -126,9 +127,7 @@ class Node:
 
     def lose(self):
         """The host is gone: the agent, its guard and the server, at once."""
-        mine = [self.agent.pid, *processes_with(str(self.dir))]
-        for pid in mine:
-            os.kill(pid, signal.SIGKILL)
+        signal_all([self.agent.pid, *processes_with(str(self.dir))], signal.SIGKILL)
         self.agent.wait()
 
     def told(self):
