@@ -160,7 +160,7 @@ def _install_conda(packages, cache, root):
     own = str(Path(cache) / CONDA)  # otherwise it writes to the user's home where it installed
 
     def create(*options):
-        _run("micromamba", "create", "--yes", "--quiet", "--prefix", root, "--override-channels", "--channel", CONDA,
+        _run("micromamba", "create", "--yes", "--prefix", root, "--override-channels", "--channel", CONDA,
              *options, *packages, env={**os.environ, "MAMBA_ROOT_PREFIX": own, "HOME": own},
              from_where="Debian has none, and this version is in no release of Debian")
     try:

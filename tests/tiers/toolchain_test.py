@@ -11,11 +11,13 @@ SOURCE = Path(__file__).resolve().parents[2]
 UTILITIES = "bash cat chmod dirname find mkdir readlink rm sed sort uname".split()
 
 MICROMAMBA = r"""
+case " $* " in *" --quiet "*) exec >/dev/null 2>&1 ;; esac  # the real one then hides its errors too
+echo "Transaction starting"
 while [ "$1" != --prefix ]; do shift; done
 prefix=$2
 echo "${prefix##*/}" >>"$HOME/installed"
 mkdir -p "$prefix/bin" "$prefix/lib"
-[ ! -e "$HOME/offline" ] || { : >"$prefix/partial"; exit 1; }
+[ ! -e "$HOME/offline" ] || { : >"$prefix/partial"; echo "No CA certificates found" >&2; exit 1; }
 echo "%{T*} %{!static:-rpath $prefix/lib}" >"$prefix/lib/specs"
 for name in cmake cpack ctest "$(uname -m)-conda-linux-gnu-g++"; do
     printf '#!/bin/sh\necho %s "$@"\n' "${name##*-}" >"$prefix/bin/$name"
@@ -91,6 +93,20 @@ class Toolchain(unittest.TestCase):
         self.assertEqual(self.toolchain().stdout, f"{self.toolchains}/bin:")
         self.assertEqual(self.installed(), ["gcc", "gcc", "cmake"])
         self.assertFalse((self.toolchains / "gcc/partial").exists())
+
+    def test_shows_the_output_of_micromamba_only_if_it_fails(self):
+        self.add_program("micromamba", MICROMAMBA)
+        (self.home / "offline").touch()
+        self.assertRegex(self.toolchain().stderr, "No CA certificates found\ntoolchain: micromamba could not install gxx")
+
+        (self.home / "offline").unlink()
+        done = self.toolchain()
+        self.assertEqual(done.returncode, 0)
+        self.assertNotIn("Transaction", done.stderr)
+
+    def test_the_build_packages_have_the_certificates_that_micromamba_needs(self):
+        listed = subprocess.check_output([SOURCE / ".ci/packages", "--list", "build"], text=True, timeout=60)
+        self.assertIn("ca-certificates", listed.split())
 
     def test_refuses_an_unknown_kind(self):
         done = self.toolchain("riscv")
