@@ -15,6 +15,7 @@ from processes import processes_of, run
 from scenario import main
 
 COMMAND = blocks("README.md", "Try it")[0][0]
+TOOLCHAINS = "build/toolchains"
 
 
 class Quickstart(KeepsLogs, unittest.TestCase):
@@ -26,8 +27,6 @@ class Quickstart(KeepsLogs, unittest.TestCase):
         shutil.copytree(SOURCE, self.checkout,
                         ignore=lambda folder, _: ["build", ".git"] if Path(folder) == SOURCE else [])
         self.bin.mkdir()
-        for tool in ("c++", "cmake"):
-            (self.bin / tool).symlink_to(shutil.which(tool))
         self.tmp.mkdir()
         self.tmp.chmod(0o1777)
         self.as_user = []
@@ -35,6 +34,15 @@ class Quickstart(KeepsLogs, unittest.TestCase):
 
     def log_folder(self):
         return self.base
+
+    def provide_toolchain(self):
+        """One that .ci/toolchain has installed is copied: ccache knows its headers by their paths in the checkout."""
+        if Path(shutil.which("c++")).resolve().is_relative_to(SOURCE / TOOLCHAINS):
+            for part in ("bin", "gcc", "cmake"):
+                shutil.copytree(SOURCE / TOOLCHAINS / part, self.checkout / TOOLCHAINS / part, symlinks=True)
+        else:
+            for tool in ("c++", "cmake"):
+                (self.bin / tool).symlink_to(shutil.which(tool))
 
     def enter(self, line):
         """Nothing of the test's environment gets in but HOME, where ccache has what tests/run has just compiled."""
@@ -57,6 +65,7 @@ class Quickstart(KeepsLogs, unittest.TestCase):
 
     @unittest.skipIf(os.path.exists("/usr/bin/pgcm"), "pgcm is installed, so quickstart would not build it")
     def test_builds_pgcm(self):
+        self.provide_toolchain()
         output = self.enter(COMMAND)
         self.assert_failover_is_shown(output)
         self.assertIn("== Building pgcm", output.out)
