@@ -263,14 +263,15 @@ void drop_obsolete_promises(State& state, const View& view, const Observation& p
     if (state.follows && term_of(primary)) state.follows = primary.mark;
 }
 
-// The delay after a failed action grows to minutes. Commits that lack a standby must not wait that long once the cause
-// is gone, and neither must an operator.
+// The delay after a failed action grows to minutes. Once the cause is gone, commits must not wait that long for a
+// standby or for the right synchronous_standby_names, and neither must the next failover or an operator.
 void hasten_retries(State& state, const View& view, const Policy& policy, const Observation& primary) {
     const auto hasten = [&](ActionKind kind) {
         constexpr auto longest_delay = 4s;
         for (auto& [action, retry_at] : state.not_before)
             if (action == name_of(kind)) retry_at = std::min(retry_at, view.at + longest_delay);
     };
+    for (const auto kind : {ActionKind::set_sync_names, ActionKind::verify_sync}) hasten(kind);
     if (primary.rebuild && primary.rebuild->node == view.local && stands(*primary.rebuild, view))
         hasten(ActionKind::rejoin);
 

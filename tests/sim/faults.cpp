@@ -99,6 +99,7 @@ void World::strike(const Fault& fault) {
         case FaultKind::crowd: flag(&Host::crowded); break;
         case FaultKind::disk_full: flag(&Host::disk_full); break;
         case FaultKind::fail_starts: flag(&Host::starts_fail); break;
+        case FaultKind::refuse_settings: flag(&Host::refuses_settings); break;
         case FaultKind::disk_stuck: flag(&Host::disk_stuck); break;
         case FaultKind::stall_checkpointer: flag(&Host::checkpointer_stalls); break;
         case FaultKind::slow_disk: delay(&Host::disk_takes, 1500ms); break;

@@ -84,6 +84,8 @@ void Agent::perform(const Action& action, std::function<void(const Error*)> done
             world_.server(node_).standby_signal = false;
             done(&failed);
         });
+    const bool sets_names = action.kind == ActionKind::set_sync_names || action.kind == ActionKind::verify_sync;
+    if (sets_names && host.refuses_settings) return step(5ms, [done] { done(&failed); });
     if (host.disk_stuck || (host.disk_full && writes)) {
         return step(world_.dice.between(200ms, 3s), [done] { done(&failed); });
     }

@@ -26,6 +26,7 @@ enum class FaultKind {
     lose_packets,        // TCP retransmits on the links of a node, and the probes show it; only in stories
     black_hole,          // the large packets of a node are dropped, so its WAL never arrives; only in stories
     fail_starts,         // the server does not start, as without room for a WAL segment; only in stories
+    refuse_settings,     // ALTER SYSTEM fails, as with an unreadable postgresql.auto.conf; only in stories
     jump_clock,          // the wall clock is set
     crowd,               // the connection slots are used up, those for replication too
     disk_full,           // nothing can be written

@@ -67,7 +67,7 @@ struct Host {
     Time clock_stood_from{-1h};   // the last suspension
     Time clock_stood_until{-1h};
     Time unnoticed_until{-1h};  // of the last one that the voters' clocks do not show
-    bool disk_full = false, disk_stuck = false, starts_fail = false;
+    bool disk_full = false, disk_stuck = false, starts_fail = false, refuses_settings = false;
     bool checkpointer_stalls = false;
     Time blind_at{-1h};  // when nobody could tell last what server runs there
     bool lossy_link = false, drops_wal = false;

@@ -36,6 +36,13 @@ TEST_F(PrimaryOfTwo, RecordsALostStandbyBeforeItStopsWaiting) {
     EXPECT_FALSE(gives(Rule::sync_strict_holds));
 }
 
+TEST_F(PrimaryOfTwo, SoonRepeatsWhatCommitsAndTheNextFailoverWaitFor) {
+    for (const auto* action : {"set_sync_names", "verify_sync"}) {
+        state.not_before[action] = view.at + 5min;
+        EXPECT_EQ(update_state(state, view, policy).not_before.at(action), view.at + 4s) << action;
+    }
+}
+
 // A write that says the opposite may still be on its way.
 TEST_F(PrimaryOfTwo, ReliesOnlyOnItsOwnLatestWriteOfThisTerm) {
     lose(b());
