@@ -97,7 +97,8 @@ class Toolchain(unittest.TestCase):
     def test_shows_the_output_of_micromamba_only_if_it_fails(self):
         self.add_program("micromamba", MICROMAMBA)
         (self.home / "offline").touch()
-        self.assertRegex(self.toolchain().stderr, "No CA certificates found\ntoolchain: micromamba could not install gxx")
+        failed = self.toolchain()
+        self.assertIn("No CA certificates found\ntoolchain: micromamba could not install gxx", failed.stderr)
 
         (self.home / "offline").unlink()
         done = self.toolchain()
