@@ -139,12 +139,13 @@ bool fences_unleased(DecisionContext& context) {
     if (const auto newest = promoted_since(context))
         return fence(context, Rule::older_than_last_seen, local.node,
                      {{"timeline", to_string(*local.timeline)}, {"last_timeline", to_string(*newest)}});
-    // What a predecessor left, or locks in hand, tell exactly how long nobody else can lead.
+    // What a predecessor left, or locks in hand, tell exactly how long nobody else can lead. That also holds if the
+    // predecessor's lease was over before the first decision: `unleased_since` is then its end.
     const auto since = state.unleased_since.value_or(view.at);
     const auto& withheld = view.lease->withheld_until;
     // What this agent has started itself under a lease is no find.
     const auto patience = state.local_started_at ? 0ms : first_round(policy);
-    const auto until = withheld && *withheld > since ? *withheld - policy.fence_margin : since + patience;
+    const auto until = withheld && *withheld >= since ? *withheld - policy.fence_margin : since + patience;
     if (others_are_paused(context)) {
         // An agent that is stopped does not hear that the pause has ended.
         context.decision.fence_at = view.at + policy.lease_ttl - policy.fence_margin;

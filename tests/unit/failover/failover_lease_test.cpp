@@ -273,6 +273,19 @@ TEST(Inheritance, is_also_how_long_there_was_no_lease) {
     EXPECT_FALSE(next.failover.lease()->record().unleased_since);
 }
 
+// Another node may lead from the end of the last agent's lease, however late the next agent decides for the first time.
+TEST(Inheritance, gives_no_time_beyond_its_end) {
+    const auto end = start + 6s;
+    for (const auto first_turn : {end - 1ms, end, end + 1ms, end + 1s, end + 1min}) {
+        SCOPED_TRACE(to_ms(first_turn - end).count());
+        Seat seat(Quorum::majority, left_behind(77));
+        seat.now = first_turn;
+        EXPECT_EQ(seat.turn().actions, std::vector{the_fence});
+        ASSERT_TRUE(seat.last.turn->guard);
+        EXPECT_LT(seat.last.turn->guard->kill_at, end);
+    }
+}
+
 // The first agents of a cluster that ran already: all votes are new, and none of the agents lives until they are ripe.
 TEST(Inheritance, is_also_that_nobody_else_could_lead) {
     failover::LeaseRecord record;

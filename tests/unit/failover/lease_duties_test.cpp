@@ -141,8 +141,13 @@ TEST_F(PrimaryWithoutLease, ComparesTimelinesOnlyWithAcceptingNodesOfItsCluster)
 }
 
 TEST_F(PrimaryWithoutLease, GetsItsGracePeriodIfEarlierLocksHadExpired) {
-    view.lease->withheld_until = state.unleased_since;
+    view.lease->withheld_until = start - 1ms;
     EXPECT_FALSE(apply(fences));
+}
+
+TEST_F(PrimaryWithoutLease, GetsNoGracePeriodSinceTheEndOfItsOwnLease) {
+    view.lease->withheld_until = state.unleased_since;
+    EXPECT_TRUE(apply(fences));
 }
 
 TEST_F(PrimaryWithoutLease, IsFencedWhenThePauseExpires) {
