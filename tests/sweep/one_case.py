@@ -51,6 +51,9 @@ def try_case(case, site):
         elif case.layout == "sites" and site.command:  # six restarts outlast the damage, and are healthy in between
             wait(lambda: site.command.poll() is not None, LONGEST_COMMAND, pause=1)
         oracle.after_repair()
+        if site.command and site.command.poll() is None:  # its next step could stop a server while that is read
+            wait(lambda: site.command.poll() is not None, LONGEST_COMMAND, pause=1)
+            oracle.after_repair()
         if not is_complete and oracle.require(5, site.change.repeat(), f"the {case.moment} cannot be continued"):
             oracle.after_repair()
     oracle.at_end()
