@@ -39,7 +39,7 @@ pgcm_live_files(wal blocked_replay broken_wal forked_segment requested_timeline 
 pgcm_live_test(wal_consumers GROUP wal COMMAND ${PGCM_PYTHON} -B ${live}/wal_consumers_test.py Switchover)
 pgcm_live_files(wal exhaustion NEEDS root)
 
-pgcm_live_files(archive archive removed_wal slow_archive)
+pgcm_live_files(archive archive removed_wal slow_archive taken_timeline)
 set_tests_properties(live_slow_archive PROPERTIES TIMEOUT 1560)  # each case sets up a cluster
 
 pgcm_live_files(liveness old_promises repair resume slot_copies stuck_server)
@@ -264,6 +264,7 @@ foreach(version 13 18)
     pgcm_matrix_test(site_settings_versions.${version} root ${version} site_settings)
 endforeach()
 pgcm_matrix_test(site_settings_12 root 12 site_settings)
+pgcm_matrix_test(taken_timeline_13 root 13 taken_timeline:CrashedStandby)
 pgcm_matrix_test(after_boot_13 root 13 standby_start:AfterBoot)
 foreach(version 13 19)
     pgcm_matrix_test(waiting_start_${version} root ${version} waiting_start:BatchJob)

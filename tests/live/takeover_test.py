@@ -146,13 +146,15 @@ class SharedRepository(WithRepository):
         self.link.cut_link(False)
         kept = self.cluster.wait_for_kept_node(primary)
         for _ in range(8):  # longer than restore_command stays suspended for an election
-            self.assertIn(("commits_kept", kept.name), self.cluster.alerts(primary))
+            alerts = {(each["code"], each["node"]): each["text"] for each in self.cluster.status(primary)["alerts"]}
+            self.assertIn(("commits_kept", kept.name), alerts)
             time.sleep(2)
         self.assertIn("commits_kept", self.cluster.run(primary, "rebuild", kept.name, "--yes", code=5).err)
         self.assertEqual(kept.value("SELECT note FROM notes"), "left behind")
         self.cluster.release(kept)
 
         until("the primary's history is archived again", lambda: history.read_text() == own, 180)
+        self.cluster.wait_active(self.b)
         self.cluster.run(primary, "backup", "drill")
 
 

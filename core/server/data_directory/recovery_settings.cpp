@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <set>
 
 #include "os/files.hpp"
 #include "postgres/timeline_history.hpp"
@@ -20,23 +21,31 @@ std::string history_path(const ServerFiles& place, Timeline timeline) {
     return fmt::format("{}/pg_wal/{:08X}.history", place.data_dir, timeline.value);
 }
 
-// The newest timeline of which the server has WAL, or on which its primary was seen.
-Timeline newest_known_timeline(const ServerFiles& place) {
+// The timeline on which its primary was last seen.
+Timeline recorded_timeline(const ServerFiles& place) {
     const auto text = read_file(place.state_dir + "/timeline").value_or(std::nullopt).value_or("");
-    Timeline newest{static_cast<std::uint32_t>(std::strtoul(text.c_str(), nullptr, 10))};
-    if (!exists(history_path(place, newest)).value_or(false)) newest = Timeline{};
+    const Timeline recorded{static_cast<std::uint32_t>(std::strtoul(text.c_str(), nullptr, 10))};
+    return exists(history_path(place, recorded)).value_or(false) ? recorded : Timeline{};
+}
 
+// After a crash it may be newer than the control file's, which stays until a restartpoint or a page is written.
+Timeline newest_timeline_with_wal(const ServerFiles& place) {
+    Timeline newest;
     for (const auto& file : wal_files(place.data_dir).value_or(std::vector<WalFile>{}))
         if (file.is_segment()) newest = std::max(newest, file.timeline);
     return newest;
 }
 
+bool can_skip_archive(const ServerFiles& place) {
+    constexpr int first_with_reload = 14;
+    const bool has_posix_shell = place.data_dir.starts_with('/');
+    return has_posix_shell && major_version(place.data_dir).value_or(0) >= first_with_reload;
+}
+
 // A standby asks the archive several times before it accepts connections, so it would not even vote. The agent resumes
 // the command once the server streams.
 Result<void> start_without_archive(const ServerFiles& place, const std::string& restore_command, WallTime expiry) {
-    constexpr int first_with_reload = 14;
-    const bool has_posix_shell = place.data_dir.starts_with('/');
-    if (!has_posix_shell || major_version(place.data_dir).value_or(0) < first_with_reload) return {};
+    if (!can_skip_archive(place)) return {};
 
     const auto auto_conf = read_file(place.data_dir + "/postgresql.auto.conf");
     if (!auto_conf) return fail(auto_conf.error());
@@ -60,26 +69,41 @@ Result<void> check_archived_history(const ServerFiles& place, const std::string&
     return fail(ErrorCode::parted, "the archive has another " + base_name(path));
 }
 
-// Error: timeout, if the archive hangs; parted, as above.
-Result<std::string> choose_target_timeline(const ServerFiles& place, const std::string& restore_command,
-                                           milliseconds timeout) {
-    if (restore_command.empty()) return "latest";
+struct TargetTimeline {
+    std::string setting;
+    bool skips_archive = false;
+};
+
+Result<TargetTimeline> choose_target_timeline(const ServerFiles& place, const std::string& restore_command,
+                                              milliseconds timeout) {
+    if (restore_command.empty()) return TargetTimeline{"latest"};
     const auto control = read_control_data(place.bin_dir, place.data_dir);
-    if (!control) return "latest";
+    if (!control) return TargetTimeline{"latest"};
     const auto current = std::max(control->timeline, control->recovery_timeline).value_or(Timeline{1});
-    const auto known = std::max(current, newest_known_timeline(place));
-    if (auto same = check_archived_history(place, restore_command, current, timeout); !same) return fail(same.error());
+    const auto with_wal = std::max(current, newest_timeline_with_wal(place));
+    const auto known = std::max(with_wal, recorded_timeline(place));
+    // Unlike a number, "current" stays valid in backups that are taken after a promotion.
+    const auto pinned = known == current ? "current" : to_string(known);
+
+    for (const auto timeline : std::set{current, with_wal, known}) {
+        const auto same = check_archived_history(place, restore_command, timeline, timeout);
+        if (same) continue;
+        if (same.error().code == ErrorCode::timeout) return TargetTimeline{"latest", true};
+        if (can_skip_archive(place)) return TargetTimeline{pinned, true};
+        if (with_wal == current) return TargetTimeline{"current"};
+        // The server might not replay its WAL of the newer timeline, and would vote as if it had none.
+        return fail(ErrorCode::refused, same.error().what + ", which would hide commits of this standby",
+                    "replace it there by the one in pg_wal, or take restore_command out of the configuration");
+    }
 
     const auto next = history_path(place, Timeline{known.value + 1});
     if (!exists(next).value_or(false)) {
         const auto history = read_from_archive(place, restore_command, base_name(next), timeout);
-        if (!history && history.error().code == ErrorCode::timeout) return fail(history.error());
-        if (!history) return "latest";
+        if (!history) return TargetTimeline{"latest", history.error().code == ErrorCode::timeout};
         // A standby asks a new primary for the history files of all timelines in between, foreign ones included.
         if (auto written = write_file(next, *history); !written) return fail(written.error());
     }
-    // Unlike a number, "current" stays valid in backups that are taken after a promotion.
-    return known == current ? "current" : to_string(known);
+    return TargetTimeline{pinned};
 }
 
 Result<void> remove_targets_from_auto_conf(const std::string& data_dir) {
@@ -135,16 +159,12 @@ Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout, Wa
 
     const auto settings = configured_all(place, {"restore_command", "recovery_target_timeline"});
     const auto& restore_command = settings.at("restore_command");
-    auto target = choose_target_timeline(place, restore_command, timeout);
-    if (!target && (target.error().code == ErrorCode::timeout || target.error().code == ErrorCode::parted)) {
-        const auto* instead = target.error().code == ErrorCode::timeout ? "latest" : "current";
-        target = start_without_archive(place, restore_command, skip_archive_until).transform([&] {
-            return std::string{instead};
-        });
-    }
+    const auto target = choose_target_timeline(place, restore_command, timeout);
     if (!target) return fail(target.error());
-    if (*target == settings.at("recovery_target_timeline")) return {};
-    return set_parameters(place.data_dir, {{"recovery_target_timeline", *target}});
+    if (target->skips_archive)
+        if (auto skipped = start_without_archive(place, restore_command, skip_archive_until); !skipped) return skipped;
+    if (target->setting == settings.at("recovery_target_timeline")) return {};
+    return set_parameters(place.data_dir, {{"recovery_target_timeline", target->setting}});
 }
 
 Result<void> record_timeline(const ServerFiles& place, Timeline timeline, const std::string& history) {
