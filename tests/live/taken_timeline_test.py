@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The archive has another history with the number of the cluster's timeline, as after a promotion on each side of a
 partition. PostgreSQL prefers that file to its own."""
-from archiving_cluster import ArchivingCluster
+from archiving_cluster import ArchivingCluster, append
 from scenario import Scenario, main
 from waiting import until
 
@@ -40,13 +40,46 @@ class CrashedStandby(TakenTimeline):
         self.cluster.lose_host(self.standby)
         self.cluster.lose_host(self.new)
 
-        own = self.history.read_text()
         self.replace_history()
+        self.prepare_start()
         self.cluster.start_agents(self.old, self.standby)
         if self.cluster.version < FIRST_THAT_SKIPS_THE_ARCHIVE:
-            until("the refusal", lambda: "would hide commits" in self.standby.log())
-            self.history.write_text(own)
+            until("the refusal or a primary", lambda: "could hide commits" in self.standby.log()
+                  or "primary" in (self.old.role(), self.standby.role()), 90)
+            self.lift_refusal()
         self.assertEqual(self.cluster.wait_primary(self.new).sql("SELECT * FROM filler"), [(1,)])
+
+    def prepare_start(self):
+        pass
+
+    def lift_refusal(self):
+        self.history.write_text((self.standby.data / "pg_wal" / self.history.name).read_text())
+
+    def set_restore_command(self, command):
+        for node in self.old, self.standby:
+            append(node.data / "postgresql.auto.conf", f"restore_command = '{command}'\n")
+
+
+class SlowArchive(CrashedStandby):
+    """That file takes longer than the sixth of command_timeout after which a newer server skips the archive."""
+    delay = "sleep 3"
+
+    def prepare_start(self):
+        self.cluster.configure({"timing.command_timeout": '"12s"'})
+        self.set_restore_command(f"[ %f = {self.history.name} ] && {self.delay}; cp {self.cluster.archive}/%f %p")
+
+
+class StallingArchive(SlowArchive):
+    """The first call for that file never returns."""
+    delay = "mkdir ../stalled && sleep 1000"
+
+    def lift_refusal(self):
+        self.set_restore_command("")
+
+
+class FailingArchive(SlowArchive):
+    """The first call for that file fails, as if the archive lacked it."""
+    delay = "mkdir ../failed && exit 1"
 
 
 class AbsentStandby(TakenTimeline):

@@ -178,7 +178,8 @@ asio::awaitable<Result<void>> DataDirectory::prepare_runtime_files() {
     return call(change(), server::prepare_runtime_files, files());
 }
 asio::awaitable<Result<void>> DataDirectory::prepare_recovery() {
-    return call(change(), server::prepare_recovery, files(), command_timeout_ / 6,
+    constexpr int archive_calls = 4;
+    return call(change(archive_calls + 1), server::prepare_recovery, files(), command_timeout_,
                 clock_.wall() + 10 * command_timeout_);
 }
 asio::awaitable<Result<Lsn>> DataDirectory::end_of_last_segment(std::string directory, Timeline timeline) {

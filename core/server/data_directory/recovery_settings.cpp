@@ -45,8 +45,6 @@ bool can_skip_archive(const ServerFiles& place) {
 // A standby asks the archive several times before it accepts connections, so it would not even vote. The agent resumes
 // the command once the server streams.
 Result<void> start_without_archive(const ServerFiles& place, const std::string& restore_command, WallTime expiry) {
-    if (!can_skip_archive(place)) return {};
-
     const auto auto_conf = read_file(place.data_dir + "/postgresql.auto.conf");
     if (!auto_conf) return fail(auto_conf.error());
     const bool in_auto_conf = parameter_in(auto_conf->value_or(""), "restore_command").has_value();
@@ -55,18 +53,24 @@ Result<void> start_without_archive(const ServerFiles& place, const std::string& 
     return set_parameters(place.data_dir, {{"restore_command", wrapper_text(wrapper, expiry)}});
 }
 
-// The server prefers the archive's files to its own, and replaces these. Error: timeout; or parted, if the archive has
-// another timeline with that number, as after a promotion on each side of a partition.
-Result<void> check_archived_history(const ServerFiles& place, const std::string& restore_command, Timeline timeline,
-                                    milliseconds timeout) {
+enum class ArchivedHistory {
+    same,
+    other,    // another timeline has that number, as after a promotion on each side of a partition
+    missing,  // or the call has failed, which looks the same
+    timed_out,
+};
+
+// The server prefers the archive's files to its own, and replaces these.
+ArchivedHistory compare_archived_history(const ServerFiles& place, const std::string& restore_command,
+                                         Timeline timeline, milliseconds timeout) {
+    using enum ArchivedHistory;
     const auto path = history_path(place, timeline);
     const auto own = read_file(path).value_or(std::nullopt);
-    if (timeline <= Timeline{1} || !own) return {};
+    if (timeline <= Timeline{1} || !own) return same;
 
     const auto archived = read_from_archive(place, restore_command, base_name(path), timeout);
-    if (!archived && archived.error().code == ErrorCode::timeout) return fail(archived.error());
-    if (!archived || postgres::read_history(*archived) == postgres::read_history(*own)) return {};
-    return fail(ErrorCode::parted, "the archive has another " + base_name(path));
+    if (!archived) return archived.error().code == ErrorCode::timeout ? timed_out : missing;
+    return postgres::read_history(*archived) == postgres::read_history(*own) ? same : other;
 }
 
 struct TargetTimeline {
@@ -74,9 +78,19 @@ struct TargetTimeline {
     bool skips_archive = false;
 };
 
+// The server's own call might get an answer, and with it a history that nobody has checked.
+Result<TargetTimeline> target_after_timeout(const ServerFiles& place) {
+    if (can_skip_archive(place)) return TargetTimeline{"latest", true};
+    return fail(ErrorCode::refused,
+                "restore_command does not answer, and a timeline history in the archive could hide commits",
+                "repair the archive, raise timing.command_timeout, or take restore_command out of the configuration");
+}
+
 Result<TargetTimeline> choose_target_timeline(const ServerFiles& place, const std::string& restore_command,
-                                              milliseconds timeout) {
+                                              milliseconds command_timeout) {
     if (restore_command.empty()) return TargetTimeline{"latest"};
+    // A server that cannot skip the archive would have to wait for it as well.
+    const auto timeout = can_skip_archive(place) ? command_timeout / 6 : command_timeout;
     const auto control = read_control_data(place.bin_dir, place.data_dir);
     if (!control) return TargetTimeline{"latest"};
     const auto current = std::max(control->timeline, control->recovery_timeline).value_or(Timeline{1});
@@ -85,25 +99,31 @@ Result<TargetTimeline> choose_target_timeline(const ServerFiles& place, const st
     // Unlike a number, "current" stays valid in backups that are taken after a promotion.
     const auto pinned = known == current ? "current" : to_string(known);
 
+    bool skips_archive = false;
     for (const auto timeline : std::set{current, with_wal, known}) {
-        const auto same = check_archived_history(place, restore_command, timeline, timeout);
-        if (same) continue;
-        if (same.error().code == ErrorCode::timeout) return TargetTimeline{"latest", true};
+        const auto archived = compare_archived_history(place, restore_command, timeline, timeout);
+        if (archived == ArchivedHistory::timed_out) return target_after_timeout(place);
+        if (archived == ArchivedHistory::missing && with_wal > current) skips_archive = can_skip_archive(place);
+        if (archived != ArchivedHistory::other) continue;
+
         if (can_skip_archive(place)) return TargetTimeline{pinned, true};
         if (with_wal == current) return TargetTimeline{"current"};
         // The server might not replay its WAL of the newer timeline, and would vote as if it had none.
-        return fail(ErrorCode::refused, same.error().what + ", which would hide commits of this standby",
+        return fail(ErrorCode::refused,
+                    fmt::format("the archive has another {}, which could hide commits of this standby",
+                                base_name(history_path(place, timeline))),
                     "replace it there by the one in pg_wal, or take restore_command out of the configuration");
     }
 
     const auto next = history_path(place, Timeline{known.value + 1});
     if (!exists(next).value_or(false)) {
         const auto history = read_from_archive(place, restore_command, base_name(next), timeout);
-        if (!history) return TargetTimeline{"latest", history.error().code == ErrorCode::timeout};
+        if (!history && history.error().code == ErrorCode::timeout) return target_after_timeout(place);
+        if (!history) return TargetTimeline{"latest", skips_archive};
         // A standby asks a new primary for the history files of all timelines in between, foreign ones included.
         if (auto written = write_file(next, *history); !written) return fail(written.error());
     }
-    return TargetTimeline{pinned};
+    return TargetTimeline{pinned, skips_archive};
 }
 
 Result<void> remove_targets_from_auto_conf(const std::string& data_dir) {
@@ -150,7 +170,7 @@ Result<void> clear_recovery_targets(const ServerFiles& place) {
     return set_parameters(place.data_dir, overrides_needed(place).value_or(Parameters{}));
 }
 
-Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout, WallTime skip_archive_until) {
+Result<void> prepare_recovery(const ServerFiles& place, milliseconds command_timeout, WallTime skip_archive_until) {
     const auto standby = exists(place.data_dir + "/standby.signal");
     if (!standby) return fail(standby.error());
     if (!*standby) return {};
@@ -159,7 +179,7 @@ Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout, Wa
 
     const auto settings = configured_all(place, {"restore_command", "recovery_target_timeline"});
     const auto& restore_command = settings.at("restore_command");
-    const auto target = choose_target_timeline(place, restore_command, timeout);
+    const auto target = choose_target_timeline(place, restore_command, command_timeout);
     if (!target) return fail(target.error());
     if (target->skips_archive)
         if (auto skipped = start_without_archive(place, restore_command, skip_archive_until); !skipped) return skipped;

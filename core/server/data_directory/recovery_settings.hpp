@@ -18,10 +18,11 @@ Result<void> clear_recovery_targets(const ServerFiles& place);
 
 // Runs before each start, and does nothing for a primary. Clears the recovery targets. Sets recovery_target_timeline to
 // "latest", unless the archive has a timeline that is not known to be the cluster's, such as that of a test restore:
-// then the standby is pinned to the newest known one. If restore_command does not return within `timeout`, or has
-// another history of the server's timeline or of the one that it is to reach, the server skips it until it is resumed,
-// or until `skip_archive_until`. Error: refused, if it cannot be skipped and the server would not replay its own WAL.
-Result<void> prepare_recovery(const ServerFiles& place, milliseconds timeout, WallTime skip_archive_until);
+// then the standby is pinned to the newest known one. If restore_command is slow, or may have another history of the
+// server's timeline or of the one that it is to reach, the server skips it until it is resumed, or until
+// `skip_archive_until`. Where it cannot be skipped, each of up to four calls may take `command_timeout`. Error:
+// refused, if one takes longer, or the server would not replay its own WAL.
+Result<void> prepare_recovery(const ServerFiles& place, milliseconds command_timeout, WallTime skip_archive_until);
 
 // Makes the primary's timeline known to prepare_recovery(). `history` is its history file; the first timeline has none.
 Result<void> record_timeline(const ServerFiles& place, Timeline timeline, const std::string& history);
