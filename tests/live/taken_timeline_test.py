@@ -44,8 +44,7 @@ class CrashedStandby(TakenTimeline):
         self.prepare_start()
         self.cluster.start_agents(self.old, self.standby)
         if self.cluster.version < FIRST_THAT_SKIPS_THE_ARCHIVE:
-            until("the refusal or a primary", lambda: "could hide commits" in self.standby.log()
-                  or "primary" in (self.old.role(), self.standby.role()), 90)
+            until("the refusal", lambda: "could hide commits" in self.standby.log())
             self.lift_refusal()
         self.assertEqual(self.cluster.wait_primary(self.new).sql("SELECT * FROM filler"), [(1,)])
 
