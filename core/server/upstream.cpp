@@ -33,8 +33,14 @@ Conninfo as_walreceiver(const Site& site, Conninfo conninfo) {
     return conninfo.set("replication", "true").set("dbname", "replication").set("application_name", "pgcm");
 }
 
+asio::awaitable<bool> has_no_wal_after(Site& site, Timeline timeline, Lsn replayed) {
+    const auto last = co_await site.server.data().end_of_wal_on_disk();
+    co_return last && last->timeline == timeline && last->end <= replayed;
+}
+
 // What a standby received is known by pg_last_wal_receive_lsn(), but for the time after a start: then all of its WAL is
-// known to be replayed once the startup process waits for more.
+// known to be replayed once the startup process waits for more. That wait may be hidden, as from a role without
+// pg_monitor, so pg_wal decides once the replay has stalled.
 asio::awaitable<Result<WalEnd>> end_of_wal(Site& site) {
     const std::string sql =
         "SELECT pg_catalog.pg_last_wal_replay_lsn(), pg_catalog.pg_last_wal_receive_lsn(), bytes_per_wal_segment,"
@@ -52,19 +58,23 @@ asio::awaitable<Result<WalEnd>> end_of_wal(Site& site) {
         if (!seen) co_return fail(seen.error());
         const auto& row = seen->rows.at(0);
         const auto replayed = parse_lsn(row.at(0).value_or("")), received = parse_lsn(row.at(1).value_or(""));
-        const bool all_replayed = row.at(4) == "t" || (replayed && progress.polls_archive_at(*replayed));
+        const auto number = std::strtoul(system->rows.at(0).at(1).value_or("0").c_str(), nullptr, 10);
+        const Timeline timeline{static_cast<std::uint32_t>(number)};
+        const bool has_stalled = progress.stalled();
+        bool all_replayed = row.at(4) == "t" || (replayed && progress.polls_archive_at(*replayed));
+        if (replayed && !all_replayed && has_stalled)
+            all_replayed = co_await has_no_wal_after(site, timeline, *replayed);
         if (replayed && (all_replayed || received)) {
-            const auto timeline = std::strtoul(system->rows.at(0).at(1).value_or("0").c_str(), nullptr, 10);
             // Of a record that was received in part, the other part may have come about differently.
             const auto end = all_replayed ? *replayed : std::max(*replayed, *received);
-            co_return WalEnd{Timeline{static_cast<std::uint32_t>(timeline)}, end,
-                             std::strtoull(row.at(2).value_or("0").c_str(), nullptr, 10), row.at(3) == "t"};
+            co_return WalEnd{timeline, end, std::strtoull(row.at(2).value_or("0").c_str(), nullptr, 10),
+                             row.at(3) == "t"};
         }
-        co_await progress.update();
-        if (progress.stalled())
+        if (has_stalled)
             co_return fail(ErrorCode::timeout, "the local server makes no progress in replaying its local WAL",
                            "see the server log; PostgreSQL 12 and 13 need ALTER SYSTEM SET track_activities = on");
         co_await pause_for(50ms);
+        co_await progress.update();
     }
 }
 

@@ -113,6 +113,19 @@ class Readiness(DefaultCluster):
         self.cluster.wait_primary(self.primary).sql("INSERT INTO acknowledged DEFAULT VALUES", 30)
 
 
+class RevokedMonitor(DefaultCluster):
+    def test_a_restarted_standby_follows_all_the_same(self):
+        """A GRANT on the primary reaches only a standby that streams."""
+        standby = self.standbys[0]
+        with self.application():
+            self.replicate("REVOKE pg_monitor FROM pgcm")
+            postmaster = standby.postmaster()
+            os.kill(postmaster, signal.SIGINT)
+            until("its agent starts it", lambda: standby.postmaster() not in (None, postmaster))
+            until(lambda: f"it streams again: {standby.log()}", self.cluster.is_well, 60)
+            self.primary.sql("GRANT pg_monitor TO pgcm")
+
+
 class RevokedGrant(DefaultCluster):
     def test_a_failover_repoints_the_standbys_all_the_same(self):
         """A GRANT on the new primary could not reach them."""
