@@ -11,6 +11,7 @@
 #include "failover/standby_repair.hpp"
 #include "failover/starting_standby.hpp"
 #include "failover/stuck_server.hpp"
+#include "failover/switchover_cascade.hpp"
 #include "failover/sync_names.hpp"
 #include "failover/sync_record.hpp"
 #include "model/decision.hpp"
@@ -146,6 +147,8 @@ void look_at_local(State& state, const View& view, const Policy& policy,
     if (accepts_as(Role::primary, *local) && (!state.unsynced_since || may_commit_alone(state, term_of(*local))))
         state.found_since.reset();
     const auto follows = [&](const Observation& primary) {
+        if (std::ranges::contains(cascading_standbys(primary, view, state, policy), local->node))
+            return streams(*local, *view.find(primary.switchover->to), policy);
         const auto* copy = policy.find_copy(local->node);
         return streams(*local, copy != nullptr ? source_of(*copy, view, primary, policy) : primary, policy);
     };

@@ -36,7 +36,8 @@ void Agent::hand_over(const Action& action, std::function<void(const Error*)> do
         std::make_shared<HandOver>(HandOver{number_of(*action.node), action.value, asked->switchover->until,
                                             std::move(done), failover::switchover_patience(failover_->policy())});
     // It is written down first, and a checkpoint made.
-    after(world_.host(node_).disk_takes + world_.dice.between(5ms, 60ms), [this, running = handing_over_] {
+    const auto checkpoint_takes = world_.setting.checkpoint_takes + world_.dice.between(5ms, 60ms);
+    after(world_.host(node_).disk_takes + checkpoint_takes, [this, running = handing_over_] {
         ask_target(
             running, now() + running->patience,
             [](Server& server) { return server.primary ? Came::rejected : Came::answer; },

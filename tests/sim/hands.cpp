@@ -224,6 +224,10 @@ void Agent::follow(int to, bool compares, const std::function<void(const Error*)
         if (compares && !same) return done(source.state == ServerState::up ? &parted : &failed);
         world_.server(to).slots[static_cast<std::size_t>(node_)] = true;
         server.slots = server.attached;  // what other standbys had here and do not use is dropped
+        if (const auto proof_takes = world_.setting.follow_takes; same && !compares && proof_takes > 0ms) {
+            world_.point_at(node_, to, [](bool /*ended*/) {});
+            return step(proof_takes, [done] { done(nullptr); });
+        }
         if (same || compares) return world_.point_at(node_, to, mine_told(done));
 
         // Without a comparison it only shows that no stream begins.

@@ -132,7 +132,7 @@ bool World::all_is_well(int primary) const {
 void World::expect_switchover(const SwitchoverRequest& request) {
     const int to = request.to.str()[0] - 'a';
     if (server(to).streams_from != request.from.str()[0] - 'a' || setting.is_unpromotable(to)) return;
-    schedule.after(quiet, [this, to, asked = schedule.now()] {
+    schedule.after(quiet + setting.checkpoint_takes, [this, to, asked = schedule.now()] {
         const auto& operation = agents[static_cast<std::size_t>(to)]->failover().state().operation;
         const bool promotes = operation == name_of(ActionKind::promote);  // which may take long
         // Without votes the old primary comes back then; by promises another one asks.
@@ -295,6 +295,7 @@ bool World::is_restart_outdated(int node) const {
 
 // A paused cluster is left alone.
 void World::begun(int node, const Action& action, const View& seen) {
+    if (setting.stops_no_server && action.kind == ActionKind::stop) violated("an agent stops a sound server");
     if (setting.calm && action.kind == ActionKind::fence)
         violated(name_of_host(node) + " is stopped, though nothing was lost");
     if (action.kind == ActionKind::switchover) check_switchover(node, action, seen);

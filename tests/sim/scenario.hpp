@@ -149,12 +149,14 @@ struct Setting {
     std::optional<int> loses;
     milliseconds round_trip{0};                // between two hosts, beyond that of a local network
     milliseconds repair_takes{0};              // a rewind or a clone, at most; 0: less than any lease
-    milliseconds follow_takes{0};              // its checks of the upstream, not counting outages; only in stories
+    milliseconds follow_takes{0};              // its checks or its proof, not counting outages; only in stories
+    milliseconds checkpoint_takes{0};          // that of a switchover; only in stories
     int wal_kept = 0;                          // records that a server keeps without a slot; 0: all
     std::optional<int> most_promotions;        // more are a violation
     std::optional<milliseconds> promotion_by;  // no promotion until then is a violation
     std::optional<milliseconds> commit_by;     // no commit in the ttl before then is a violation
     bool stays_synchronous = false;            // an empty synchronous_standby_names is a violation; only in stories
+    bool stops_no_server = false;              // the action `stop` is a violation; only in stories
     bool hasty_shutdown = false;               // it does not wait for the standbys; only in stories
     bool calm = false;                         // nothing in it is a reason for a failover
     Reconfigured reconfigured = Reconfigured::nothing;

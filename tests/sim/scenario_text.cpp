@@ -103,6 +103,10 @@ void read_setting(Scenario& scenario, const std::string& key, const std::string&
         s.commit_by = duration();
     else if (key == "follow")
         s.follow_takes = duration();
+    else if (key == "checkpoint")
+        s.checkpoint_takes = duration();
+    else if (key == "stops_no_server")
+        s.stops_no_server = value == "1";
     else if (key == "stays_synchronous")
         s.stays_synchronous = value == "1";
     else if (key == "hasty_shutdown")
@@ -154,6 +158,8 @@ std::string write(const Scenario& scenario) {
     if (s.promotion_by) out << " promotion_by=" << s.promotion_by->count();
     if (s.commit_by) out << " commit_by=" << s.commit_by->count();
     if (s.follow_takes > 0ms) out << " follow=" << s.follow_takes.count();
+    if (s.checkpoint_takes > 0ms) out << " checkpoint=" << s.checkpoint_takes.count();
+    if (s.stops_no_server) out << " stops_no_server=1";
     if (s.stays_synchronous) out << " stays_synchronous=1";
     if (s.hasty_shutdown) out << " hasty_shutdown=1";
     if (s.calm) out << " calm=1";

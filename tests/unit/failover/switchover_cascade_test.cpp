@@ -52,6 +52,18 @@ TEST_F(ARequestedSwitchover, LeavesAMovedStandbyThereAndWatchesTheTarget) {
     EXPECT_EQ(decide().look_again_at, view.at + 50ms);
 }
 
+TEST_F(ARequestedSwitchover, CountsTheStreamFromTheTargetAsFollowing) {
+    repoint(b(), "c");
+    EXPECT_FALSE(update().not_following_since);
+
+    b().wal_receiver.reset();
+    EXPECT_TRUE(update().not_following_since);
+
+    stream(b(), "c");
+    a().switchover->declined = "paused";
+    EXPECT_TRUE(update().not_following_since);
+}
+
 TEST_F(ARequestedSwitchover, ReturnsTheStandbyToThePrimaryWhenTheTargetIsLost) {
     for (auto& node : view.nodes) node.vote = Vote{called("a"), false, 5, {}};
     repoint(b(), "c");
