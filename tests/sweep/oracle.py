@@ -31,10 +31,6 @@ NO_REMEDY = re.compile(r"history|elect|probe|check|list|join|recover|remove|--fo
 # Causes, of which others are effects.
 FIRST_ALERTS = ("operation_planned", "lease_without_primary", "not_serving", "server_exited")
 STOPS_PRIMARY = re.compile(r'action="(give_way|fence|stop)" step="begins"')
-# Tells a standby that lags from one that has lost rows.
-RECOVERY = """SELECT pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn(), array(
-    SELECT concat_ws(' ', backend_type, wait_event) FROM pg_stat_activity
-    WHERE backend_type IN ('startup', 'walreceiver'))"""
 
 
 def wait(condition, seconds, pause=0.2):
@@ -51,6 +47,16 @@ def timed_lines(node, since):
         at = datetime.datetime.fromisoformat(stamp).timestamp() - ahead
         if at >= since:
             yield at, text
+
+
+def replay_state(node):
+    """Tells a standby that lags from one that has lost rows. Its own failure must not change the verdict."""
+    try:
+        return node.sql("""SELECT pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn(), array(
+            SELECT concat_ws(' ', backend_type, wait_event) FROM pg_stat_activity
+            WHERE backend_type IN ('startup', 'walreceiver'))""")
+    except SQL_ERRORS as error:
+        return f"replay state unknown: {error}".strip()
 
 
 def summary(status):
@@ -184,7 +190,7 @@ class Oracle:
         try:
             lost = [row for row in self.clients.lost(node) if not self.was_discarded(row)]
             if lost:
-                return f"{len(lost)} acknowledged rows are missing, from {lost[0]} to {lost[-1]}: {node.sql(RECOVERY)}"
+                return f"{len(lost)} acknowledged rows are missing, from {lost[0]} to {lost[-1]}: {replay_state(node)}"
             if primary not in self.struck and self.clients.kept(node) != self.clients.kept(primary):
                 return "its rows differ from the primary's"
             for table in ("sales", "ledger"):
