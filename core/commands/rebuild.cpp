@@ -29,10 +29,7 @@ class RebuildCommand {
 
         const auto what = options_.restarts ? fmt::format("restart the server of {}", node_.str())
                                             : fmt::format("re-clone {} from {}", node_.str(), primary_.str());
-        const auto work = [this] {
-            return options_.restarts ? cluster_.run(restart_server(config(), cluster_.resolver(), node_, primary_))
-                                     : ask_and_wait();
-        };
+        const auto work = [this] { return options_.restarts ? restart() : ask_and_wait(); };
         return server::run_blocking_step(answer.report, options_.progress, name, what, work).transform([&] {
             return answer;
         });
@@ -72,6 +69,13 @@ class RebuildCommand {
                                node_ == primary_ ? " It is the primary: writes are interrupted." : "");
         return fmt::format("{} will be re-cloned from {}. Its server is restarted when the copy is complete.",
                            node_.str(), primary_.str());
+    }
+
+    Result<void> restart() {
+        const auto before = cluster_.probe();  // the confirmation may have taken long
+        return cluster_.run(restart_server(config(), cluster_.resolver(), node_, primary_)).and_then([&] {
+            return cluster_.run(wait_for_replication(config(), before));
+        });
     }
 
     // Its agent does the work, and then withdraws the request or replaces it by its error. One of 0.2.0 only withdraws.

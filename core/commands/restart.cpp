@@ -71,10 +71,13 @@ asio::awaitable<Result<operation::AgentRequest::State>> poll_restart(operation::
     co_return pending;
 }
 
-std::ptrdiff_t streaming_standbys(const View& view) {
-    return std::ranges::count_if(view.servers(), [](const Observation* node) {
-        return node->wal_receiver && node->wal_receiver->status == "streaming";
-    });
+// A restart ends the streams of the server's standbys as well as its own, and may move the primary role.
+std::vector<std::string> not_resumed(const View& before, const View& now, const Policy& policy) {
+    std::vector<std::string> names;
+    for (const auto* server : before.servers())
+        if (is_replicating(*server, before, policy) && !is_replicating(*now.find(server->node), now, policy))
+            names.push_back(server->node.str());
+    return names;
 }
 
 }  // namespace
@@ -88,6 +91,17 @@ Result<void> CancellationWatch::check(const View& view) {
     const bool is_cancelled = primary && (*primary)->planned && !(*primary)->planned->can_go_back;
     if (!is_cancelled || view.at < down_since_.value_or(view.at) + usual_restart) return {};
     return fail(ErrorCode::interrupted, "cancelled while " + awaited_.str() + " is down", "pgcm status");
+}
+
+bool is_replicating(const Observation& server, const View& view, const Policy& policy) {
+    if (server.reach != Reach::accepting) return false;
+    if (server.role == Role::primary) return true;
+
+    // A delayed standby connects only when it has replayed the WAL that it has.
+    if (policy.find(server.node)->delay > 0ms && !server.waits_for_wal) return true;
+    return std::ranges::any_of(view.servers(), [&](const Observation* source) {
+        return source->reach == Reach::accepting && streams(server, *source, policy);
+    });
 }
 
 Result<NodeName> primary_for_restart(const View& view, const NodeName& node) {
@@ -159,12 +173,17 @@ asio::awaitable<Result<void>> verify_new_settings(server::ServerConnection& rest
 }
 
 asio::awaitable<Result<void>> wait_for_replication(const config::Config& config, const View& before) {
+    std::vector<std::string> awaited;
     const std::function condition = [&](const View& view) {
-        return streaming_standbys(view) >= streaming_standbys(before);
+        awaited = not_resumed(before, view, config.policy);
+        return awaited.empty();
     };
     const bool resumed = co_await probe_until(config, config.command_timeout, condition);
     if (resumed) co_return Result<void>{};
-    co_return fail(ErrorCode::timeout, "streaming replication did not resume after the restart", "pgcm status");
+    co_return fail(
+        ErrorCode::timeout,
+        fmt::format("streaming replication did not resume on {} after the restart", fmt::join(awaited, ", ")),
+        "pgcm status; on that host: pgcm history");
 }
 
 }  // namespace pgcm::commands

@@ -1,5 +1,5 @@
 #pragma once
-// The checks around restart_server() in a rolling restart.
+// Restarts a server, and checks the result.
 #include "commands/commands.hpp"
 #include "server/alter_system.hpp"
 
@@ -25,7 +25,10 @@ asio::awaitable<Result<void>> restart_server(const config::Config& config, postg
 // The primary, which stores the request. Error: refused, if no agent would restart the node now.
 Result<NodeName> primary_for_restart(const View& view, const NodeName& node);
 
-// Waits until as many standbys stream as in `before`. Error: timeout.
+// Whether the server is a primary, or a standby that streams from a running server or has no need to yet.
+bool is_replicating(const Observation& server, const View& view, const Policy& policy);
+
+// Waits until each server that replicated in `before` does so again. Error: timeout.
 asio::awaitable<Result<void>> wait_for_replication(const config::Config& config, const View& before);
 
 // Error: it did not start, so its agent has put back the values that were pending a restart `before`.

@@ -71,8 +71,9 @@ asio::awaitable<Result<WalEnd>> end_of_wal(Site& site) {
                              row.at(3) == "t"};
         }
         if (has_stalled)
-            co_return fail(ErrorCode::timeout, "the local server makes no progress in replaying its local WAL",
-                           "see the server log; PostgreSQL 12 and 13 need ALTER SYSTEM SET track_activities = on");
+            co_return fail(
+                ErrorCode::timeout, "the local server makes no progress in replaying its local WAL",
+                "see the server log; pgcm's role needs pg_monitor, and before PostgreSQL 14 track_activities");
         co_await pause_for(50ms);
         co_await progress.update();
     }

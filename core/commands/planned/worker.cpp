@@ -110,12 +110,9 @@ class PlannedTasks final : public operation::PlannedCoordinator {
 
     Result<void> wait_until_back(const NodeName& name) {
         const auto is_back = [&](const View& view) {
-            const auto& node = *view.find(name);
             const auto primary = cluster_.primary();
             if (!primary || !has_session(*view.find(*primary), agent_session(name))) return false;
-            // A delayed standby connects only when it has replayed its own WAL.
-            const bool is_delayed = config().find(name)->delay > 0ms && node.replays_own_wal;
-            return name == *primary || is_delayed || (node.wal_receiver && node.wal_receiver->status == "streaming");
+            return is_replicating(*view.find(name), view, config().policy);
         };
         const auto timeout = config().command_timeout + config().policy.primary_start_timeout;
         CancellationWatch cancellation{name};
