@@ -342,6 +342,16 @@ void Agent::write_state(const State& state) {
 
 // --- running
 
+// Each reading of the operation's file costs a process, which must neither delay a failover nor wait for a hung disk.
+// A command may have written it unnoticed, but replaces no data before it has stopped the server.
+bool Agent::may_have_operation(bool was_primary) const {
+    if (at_work_ || unfinished_ || under_way_) return true;
+    if (was_primary || local_accepts()) return false;
+
+    const auto& host = host_.latest();
+    return host.process == Process::stopped && host.message.empty() && !host.disk_stalled;
+}
+
 // Looks at the host at its own pace, and sooner when the local server is gone.
 asio::awaitable<void> Agent::keep_host_current() {
     while (!stopping_) {
@@ -350,7 +360,8 @@ asio::awaitable<void> Agent::keep_host_current() {
         const bool was_primary = lease_executor_ && !local_accepts() && failover_.state().serving_since;
         if (!was_primary || !co_await host_.see_death(failover_.state().last_timeline))
             co_await look_at_host(!local_accepts());
-        const bool got_on = (at_work_ || unfinished_) && co_await look_at_operation();
+        const bool got_on = may_have_operation(was_primary) && co_await look_at_operation();
+        if (under_way_ && !at_work_) unfinished_ = true;  // a command's, which may never end it
         const auto& now = host_.latest();
         if (before.looked_at != now.looked_at || before.network != now.network || got_on) learn(failover::HostSeen{});
         check_for_resume();

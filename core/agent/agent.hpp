@@ -108,6 +108,8 @@ class Agent {
     bool knows_pause(const std::function<bool(const Pause&)>& matches) const;
     asio::awaitable<void> look_at_host(bool at_directory);
     asio::awaitable<LocalHost> inspect();
+    asio::awaitable<bool> is_outdated(const Action& action, const View& view);
+    bool may_have_operation(bool was_primary) const;
     asio::awaitable<bool> look_at_operation(milliseconds patience = 5s);  // whether it shows something new
 
     void begin(const failover::Output& output);

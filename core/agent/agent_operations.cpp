@@ -206,6 +206,15 @@ asio::awaitable<bool> Agent::look_at_operation(milliseconds patience) {
     co_return is_new;
 }
 
+// A command may have repaired and started the server between the decision's evidence and the lock.
+asio::awaitable<bool> Agent::is_outdated(const Action& action, const View& view) {
+    const bool was_stopped = view.local_node()->reach != Reach::accepting && view.host->process == Process::stopped;
+    if (action.kind != ActionKind::rejoin || !was_stopped) co_return false;
+
+    co_await host_.look(true);
+    co_return host_.latest().process == Process::running;
+}
+
 asio::awaitable<void> Agent::perform(Action action, View view) {
     failover::ActionEnded ended{action, std::nullopt, false};
     // A command by hand works on this node: it goes first.
@@ -216,7 +225,7 @@ asio::awaitable<void> Agent::perform(Action action, View view) {
         ended_ = std::move(ended);
         co_return;
     }
-    if (!co_await permitted(action)) {
+    if (co_await is_outdated(action, view) || !co_await permitted(action)) {
         ended_ = std::move(ended);
         co_return;
     }

@@ -214,7 +214,7 @@ pgcm_live_files(live hooks example_hooks examples directories seed NEEDS root)
 pgcm_live_test(playground GROUP live COMMAND ${live}/playground_test.sh)
 
 pgcm_live_files(faults crash conflict hung killed_agent interrupted durability rejoin_faults site_commands
-    adopted_standby)
+    adopted_standby beside_agent)
 foreach(class Unfinished Outlived Unstartable)
     pgcm_live_test(unfinished.${class} GROUP faults COMMAND ${PGCM_PYTHON} -B ${live}/unfinished_test.py ${class})
 endforeach()
