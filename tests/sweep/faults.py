@@ -251,9 +251,13 @@ ONLY_ON = {"walwriter": "primary", "autovacuum": "primary", "walsender": "primar
 
 
 def pids_of(target, node):
-    pids = [pid for pid, line in node.processes().items() if PROCESSES[target] in line]
-    verify(pids, f"no {target} runs")
-    return pids
+    """An operation may have the server down at this moment, so this waits for its return."""
+    def running():
+        return [pid for pid, line in node.processes().items() if PROCESSES[target] in line]
+    try:
+        return until(f"a {target} on {node.name}", running, 30)
+    except AssertionError:
+        raise NoEffect(f"no {target} runs") from None
 
 
 def signalled(target, number, _, node):
